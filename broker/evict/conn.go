@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/mod/semver"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // Conn is a client connection. ServerID and CID identify it; a server has a new ID after each start.
@@ -37,14 +39,7 @@ type Conn struct {
 }
 
 // Tag returns the value of the first tag "name:value", or "".
-func (c Conn) Tag(name string) string {
-	for _, tag := range c.Tags {
-		if value, ok := strings.CutPrefix(tag, name+":"); ok {
-			return value
-		}
-	}
-	return ""
-}
+func (c Conn) Tag(name string) string { return slice.After(c.Tags, name+":") }
 
 func (c Conn) id() connID { return connID{c.ServerID, c.CID} }
 

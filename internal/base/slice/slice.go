@@ -1,7 +1,10 @@
 // Package slice has the few functions on slices that the standard library lacks.
 package slice
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Map returns the result of f for each item, or nil if there is no item.
 func Map[A, B any](list []A, f func(A) B) []B {
@@ -48,4 +51,14 @@ func Group[T any, K comparable](list []T, key func(T) K) map[K][]T {
 		groups[k] = append(groups[k], item)
 	}
 	return groups
+}
+
+// After returns the rest of the first string that starts with prefix, or "".
+func After(list []string, prefix string) string {
+	for _, s := range list {
+		if rest, has := strings.CutPrefix(s, prefix); has {
+			return rest
+		}
+	}
+	return ""
 }

@@ -25,9 +25,10 @@ import (
 
 type calloutProvisionCmd struct {
 	flags.LoginsFlags
-	Yes    bool   `short:"y" help:"Provision without asking."`
-	Out    string `default:"callout" help:"Directory for the keys of the service and the sentinel." placeholder:"DIR"`
-	Rotate bool   `help:"Replace all keys of the service, after a leak or a loss. Clients keep their sentinel."`
+	Yes     bool   `short:"y" help:"Provision without asking."`
+	Out     string `default:"callout" help:"Directory for the keys of the service and the sentinel." placeholder:"DIR"`
+	Rotate  bool   `help:"Replace all keys of the service, after a leak or a loss. Clients keep their sentinel."`
+	Readmit bool   `help:"Confirm an edit of the logins file that may let a revoked person in again."`
 	flags.PlanFlags
 	flags.NSCFlags
 	Conf              string `group:"Other targets:" help:"Print what to add to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
@@ -63,7 +64,7 @@ func (c *calloutProvisionCmd) run(a *app.App) error {
 		NoServer: func(plan *calloutsetup.Plan) string { return c.noServer(a.Work, plan) },
 		Extend:   func(plan *calloutsetup.Plan) (func() error, error) { return c.planReader(a, plan) }}.Run(req)
 	if home, has := into.(target.Target); has && plan != nil && (plan.Applied || !plan.Pending()) && !c.Plan {
-		err = cmp.Or(err, issuer.Remember(req.Request, target.State{Home: home.Home(), Policy: req.Space}, c.Logins))
+		err = cmp.Or(err, issuer.Remember(req.Request, target.State{Home: home.Home(), Policy: req.Space}, c.Logins, c.Readmit))
 	}
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))

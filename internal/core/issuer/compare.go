@@ -29,10 +29,8 @@ type Expected struct {
 	Callout  string   // the instances' account, as the servers name it
 	Accounts []string // those of the logins
 
-	unread     error    // why the logins file is broken
-	unsettled  []string // see [Logins.unsettledSince]
-	opened     []string // see [Logins.openedSince]
-	readmitted []string // revoked names that the file no longer lists
+	unread       error // why the logins file is broken
+	readmissions []Finding
 }
 
 // Kind says what a [Finding] means for the clients.
@@ -258,19 +256,9 @@ func (c *comparison) judgeAll() {
 
 // judgeRevoked names the revoked names that may refuse nobody.
 func (c *comparison) judgeRevoked() {
+	c.Findings = append(c.Findings, c.readmissions...)
 	if c.Logins == nil || c.Contract == nil || !c.Policy {
 		return
-	}
-	const confirm = "; if that is meant, confirm it with cotalctl callout provision"
-	if len(c.opened) > 0 {
-		c.add(Down, "a rule now grants "+apply.Names(c.opened)+" without an entry, also to people whose entry is revoked", "put must back"+confirm)
-	}
-	if len(c.readmitted) > 0 {
-		c.add(Down, "the revoked "+textfmt.Printable(apply.Names(c.readmitted))+" can log in again", c.Logins.File+" has lost the name: list it again"+confirm)
-	}
-	if len(c.unsettled) > 0 {
-		c.add(Down, "the revoked "+textfmt.Printable(apply.Names(c.unsettled))+" may log in under another name, because the params of a rule have changed",
-			"list the names that they have now in "+c.Logins.File+", and confirm that with cotalctl callout provision")
 	}
 	former := sorted.Values(contract.FirstNames(c.Contract))
 	idle := slice.Filter(c.Logins.Names, func(name string) bool {

@@ -86,9 +86,13 @@ func (l *Logins) unsettledSince(earlier Logins) []string {
 	exceeds := func(some, others []string) bool {
 		return slices.ContainsFunc(some, func(params string) bool { return !slices.Contains(others, params) })
 	}
+	changed := slice.Filter(sorted.Keys(l.naming), func(profile string) bool {
+		return exceeds(earlier.naming[profile], l.naming[profile]) && exceeds(l.naming[profile], earlier.naming[profile])
+	})
 	return slice.Filter(l.Names, func(name string) bool {
 		profile, _, _ := strings.Cut(name, ".")
-		return exceeds(earlier.naming[profile], l.naming[profile]) && exceeds(l.naming[profile], earlier.naming[profile])
+		ofAnyRule := l.naming[profile] == nil // as with Cotal's OWNER.ACTOR
+		return slices.Contains(changed, profile) || ofAnyRule && len(changed) > 0
 	})
 }
 
@@ -142,6 +146,8 @@ func canonical(n source.Node) string {
 func (l *Logins) lists(name string) bool {
 	profile, values, _ := strings.Cut(name, ".")
 	return slices.ContainsFunc(l.Names, func(listed string) bool {
-		return listed == name || l.naming[profile] == nil && strings.HasSuffix(listed, "."+values)
+		other, sameValues := strings.CutSuffix(listed, "."+values)
+		moved := l.naming[profile] == nil && l.naming[other] != nil
+		return listed == name || sameValues && moved
 	})
 }

@@ -24,20 +24,11 @@ const versionTag = "login.version:"
 // Tag returns that tag.
 func Tag(profile, rule string) string { return versionTag + profile + "." + rule }
 
-func tagOf(c census.Connection, prefix string) string {
-	for _, tag := range c.Tags {
-		if value, has := strings.CutPrefix(tag, prefix); has {
-			return value
-		}
-	}
-	return ""
-}
-
 // Sessions names the open logins among some connections that may have more than a new one would get. A login without a version counts only
 // if its profile is in narrowed.
 func (e Expected) Sessions(conns []census.Connection, narrowed []string) (found []Finding) {
 	logins := slice.Filter(conns, func(c census.Connection) bool { return c.JWT == "" && !nkeys.IsValidPublicUserKey(c.User) })
-	byProfile := slice.Group(logins, func(c census.Connection) string { return tagOf(c, "profile:") })
+	byProfile := slice.Group(logins, func(c census.Connection) string { return slice.After(c.Tags, "profile:") })
 	delete(byProfile, "")
 	harmless := sync.OnceValue(func() map[[2]string]bool { return e.harmless(sorted.Keys(byProfile)) })
 	file := cmp.Or(e.Logins, &Logins{})
@@ -47,7 +38,7 @@ func (e Expected) Sessions(conns []census.Connection, narrowed []string) (found 
 		names := map[string][]string{} // by what is said of them
 		for _, c := range byProfile[profile] {
 			name := textfmt.Printable(cmp.Or(c.User, c.Name, profile))
-			version, rule, tagged := strings.Cut(tagOf(c, versionTag), ".")
+			version, rule, tagged := strings.Cut(slice.After(c.Tags, versionTag), ".")
 			outdated := tagged && version != current && !harmless()[[2]string{profile, version}]
 			switch {
 			case slices.Contains(file.Names, c.User):

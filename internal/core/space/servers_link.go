@@ -189,8 +189,8 @@ func (v *servers) missed() error {
 // Unproven returns why some servers may have been missed, or nil if all are known to have answered.
 func (s *Space) Unproven() error { return s.servers.missed() }
 
-// OthersBehind describes what the doctor's snapshot does not show: the accounts that the directory's other brokers do not have as it does,
-// and the issuers there.
+// OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It describes their outdated accounts, and
+// returns the findings about their issuers.
 // err says which servers could not be asked, or is [ErrPinned]. linked says whether the named broker has leaf nodes, a hub or gateways.
 func OthersBehind(env *Env, req Request, linked bool) (lines []string, issuers []issuer.Finding, err error) {
 	d, err := keydir.OpenRecords(req.Dir)

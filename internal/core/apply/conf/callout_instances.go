@@ -67,7 +67,8 @@ func (r *rollout) calloutConnections() (all []census.Connection, err error) {
 	return all, nil
 }
 
-// unlisted tells a login that may not ask, as before the restart that a new callout needs, from a server that fails.
+// unlisted explains why a server has not listed its connections. A refusal becomes [issuer.ErrNoLogin]: the login of a new callout works
+// only after a restart.
 func unlisted(s server, err error) error {
 	denied := errors.Is(err, nats.ErrPermissionViolation) || errors.Is(err, whoami.ErrRefused)
 	if denied || errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrNoResponders) || errors.Is(err, nats.ErrNkeysNotSupported) {

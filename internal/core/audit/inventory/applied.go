@@ -121,5 +121,5 @@ func isHistory(path string) bool {
 	dir, name := filepath.Dir(path), filepath.Base(path)
 	_, err := os.Stat(filepath.Join(dir, "policy.yaml"))
 	return err == nil && slices.Contains([]string{"spaces", "cotalctl"}, filepath.Base(filepath.Dir(dir))) &&
-		(name == "previous.yaml" || name == "returning.yaml" || slices.Contains([]string{".json", ".jsonl", ".merged"}, Ext(name)))
+		(name == "previous.yaml" || name == "returning.yaml" || slices.Contains([]string{".json", ".jsonl", ".merged", ".lock"}, Ext(name)))
 }

@@ -39,6 +39,7 @@ func fitSuite() suite {
 		{Name: "no usable key", Run: noUsableKey, NotApplicable: withoutOwnRules},
 		{Name: "name unlisted", Run: editReadmits(setup{}, `(?s)revoked:.*`), NotApplicable: withoutOwnRules},
 		{Name: "entry not required", Run: editReadmits(setup{entries: true}, `  must: .*\n`), NotApplicable: withoutOwnRules},
+		{Name: "server without callout", Run: calloutOfEachServer, NotApplicable: guarantee.On("no file holds it", byMint, byList, byOperator, byPlane)},
 		{Name: "lost row", Run: lostRow, NotApplicable: withoutMatrix},
 		{Name: "reader loses its grant", Run: readerLosesGrant, NotApplicable: withoutOwnRules},
 		{Name: "plane loses a row", Run: planeLosesRow, NotApplicable: guarantee.On("it has no plane", byMint, byList, byOperator, byConf)},
@@ -247,6 +248,11 @@ func planeLosesRow(t *guarantee.T, h harness) {
 	}
 }
 
+func calloutOfEachServer(t *guarantee.T, h harness) {
+	h.startWorking(setup{topology: inCluster})
+	h.wantNoticed(t, "the files of the other servers were not read", "auth_callout")
+}
+
 func noUsableKey(t *guarantee.T, h harness) {
 	alice := h.startFit(setup{provider: true})
 	h.edit(loginsFile, "audience:", "algorithms: [ES512], $0")
@@ -263,7 +269,12 @@ func editReadmits(needs setup, pattern string) func(*guarantee.T, harness) {
 		h.restartIssuer()
 		h.wantNoticed(t, "a revoked person logs in", "revoked")
 		if _, inDirectory := h.issuer.(operatorCallout); inDirectory {
-			h.mustRun("callout provision " + loginsFile + " --yes" + h.reach(""))
+			timer := "callout provision " + loginsFile + " --yes" + h.reach("")
+			if !h.mustRun(timer).says("--readmit") {
+				t.Violated("callout provision does not name the edit")
+			}
+			h.wantNoticed(t, "only a timer has seen the edit", "revoked")
+			h.mustRun(timer + " --readmit")
 			h.must(h.doctor())
 		}
 	}
