@@ -232,8 +232,8 @@ func killRegistration(t *testing.T, servers int, change bool, choose func(writes
 		file := Must(s.add(endpoint, members, api.Registration{Creds: true}))(t).Creds
 		expect(t, fmt.Sprint("killed before write ", n), []any{s.state(endpoint), s.admitted(file)}, []any{want, []bool{true, true, true}})
 	}
-	if t.Logf("writes: %q", writes); pending == 0 {
-		t.Error("no kill has left a policy staged")
+	if pending == 0 {
+		t.Errorf("no kill has left a policy staged; the writes are %q", writes)
 	}
 }
 
