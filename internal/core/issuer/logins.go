@@ -91,7 +91,7 @@ func (l *Logins) unsettledSince(earlier Logins) []string {
 	})
 	return slice.Filter(l.Names, func(name string) bool {
 		profile, _, _ := strings.Cut(name, ".")
-		ofAnyRule := l.naming[profile] == nil // as with Cotal's OWNER.ACTOR
+		ofAnyRule := l.naming[profile] == nil // only a policy starts a name with its profile
 		return slices.Contains(changed, profile) || ofAnyRule && len(changed) > 0
 	})
 }
