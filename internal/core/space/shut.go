@@ -189,7 +189,7 @@ func (s *Space) streamsOf(a *keydir.Account, subjects []string, streams []snapsh
 }
 
 // visit pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
-// If subjects restore streams, a also gets room for them. Only if they edit entries does it export those.
+// If subjects has [snapshot.Chunks], a gets room for the streams. If it has [snapshot.Entries], a also exports its key-value subjects.
 func (s *Space) visit(a *keydir.Account, held []string, streams []snapshot.Stream, subjects []string, until time.Time) (nkeys.KeyPair, error) {
 	p := passage
 	if slices.Contains(subjects, snapshot.Entries) {

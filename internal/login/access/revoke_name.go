@@ -72,7 +72,8 @@ func (s *Session) revokeByName(ctx context.Context, r *Revocation, connected []I
 			Hint: "if it is right, run this again; otherwise take it out of " + r.Listed})
 	} else if s.Records != nil {
 		if err := issuer.RememberRevoked(ctx, *s.Records, r.Name); err != nil {
-			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: an older logins file would undo this unnoticed: %s\n", err)
+			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the revocation is not in the records, so the doctor would miss a logins file that lacks it; "+
+				"run this again: %s\n", err)
 		}
 	}
 	return nil

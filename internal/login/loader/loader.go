@@ -92,7 +92,7 @@ func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 	return l.rules, err
 }
 
-// respelt returns the names that a person has now, if no rule produces theirs since "|token" was added.
+// respelt returns the encoded forms of a revoked name that no rule produces any more, as after "|token" was added to a rule.
 func respelt(rules []*login.Rule, name string) (names []string) {
 	produced := func(name string) bool {
 		return slices.ContainsFunc(rules, func(rule *login.Rule) bool { return rule.Produces(name) })

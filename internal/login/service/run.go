@@ -70,7 +70,7 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 	return nil
 }
 
-// aheadOfClients is the pause of the connection that answers. After a quick restart of the server, a client that is back first waits for 2 s.
+// aheadOfClients is the service's reconnect delay. It starts short, because a client that reconnects first waits out the server's auth timeout.
 func aheadOfClients(round int) time.Duration {
 	return min(time.Duration(round)*20*time.Millisecond, retryWait)
 }

@@ -38,7 +38,7 @@ func (s *Server) openRegistrar(ctx context.Context) error {
 	return nil
 }
 
-// durables are those of a lifecycle, under the contract that is in force at each call.
+// durables creates and removes the durable consumers of a lifecycle, under the contract that is in force at each call.
 type durables struct {
 	server    *Server
 	lifecycle string
