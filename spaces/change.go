@@ -68,7 +68,8 @@ type Policy struct {
 	Force bool
 	// ForceOnly agrees only to the changes with these words; see [Change.Consent].
 	ForceOnly []string
-	// Replace is for a shared state, which otherwise takes only a policy that is committed to git in File, and no older than its own.
+	// Replace applies File although its git checkout is older than the policy in force. A shared state also needs it for a policy that is
+	// not committed.
 	Replace bool
 	// PlanOnly changes nothing. The error is [ErrRefused] if the space has drifted from the policy as last applied.
 	PlanOnly bool
@@ -148,7 +149,8 @@ func (c call) apply(p Policy) (*apply.Plan, error) {
 	if len(req.Policy.Users) > 0 && p.Out == "" && c.State == nil {
 		return nil, invalid("policy %s lists users, so Policy.Out must name a folder for their credentials", req.Policy.Name)
 	}
-	job := jobs.Apply{Work: c.Workspace, Servers: servers, File: p.name(), InFile: true, Replace: p.Replace, Copies: p.Out != ""}
+	job := jobs.Apply{Work: c.Workspace, Servers: servers, File: p.name(), InFile: p.Text == nil || c.State != nil, Replace: p.Replace,
+		OutNamed: p.Out != ""}
 	job.Options = rollout.Options{Plan: p.PlanOnly, Yes: true, Print: func(...string) {}}
 	job.Target = space.Target{Dir: c.Dir, Agent: c.offer, Fit: new(c.fit("apply", servers))}
 	return job.Run(&req)
@@ -196,6 +198,7 @@ type Provisioning struct {
 
 	Force     bool     // also make changes that delete, strand or repeat stored messages
 	ForceOnly []string // agree only to the changes with these words; see [Change.Consent]
+	Replace   bool     // provision the contract although its git checkout is older than the version in force
 }
 
 // Provision creates the accounts, streams and buckets of a contract, or repairs them, like cotalctl provision space. The servers must pass
@@ -219,6 +222,7 @@ func (d *Dir) Provision(ctx context.Context, name string, p Provisioning) (*Resu
 		space.UseAgent(c.env, c.offer)
 		changer := c.changer(p.PlanOnly, &result)
 		changer.Consent = apply.Consent{Force: p.Force, Only: p.ForceOnly}
+		changer.Replace = p.Replace
 		_, err = changer.Provision(c.env, c.Workspace, req, false)
 		return err
 	})

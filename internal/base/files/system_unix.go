@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+
+	"golang.org/x/sys/unix"
 )
 
 // holderAt is where a lock file names its holder.
@@ -27,3 +29,13 @@ func SyncDir(path string) error {
 
 // whenClosed need not wait: an open file can be renamed and removed.
 func whenClosed(do func() error) error { return do() }
+
+// Stamp tells a file from its copies, as long as nothing changes it: no program can set the time of the last change of its inode. It is ""
+// for a missing file.
+func Stamp(path string) string {
+	var info unix.Stat_t
+	if unix.Stat(path, &info) != nil {
+		return ""
+	}
+	return fmt.Sprint(info.Ino, "-", info.Ctim.Nano())
+}

@@ -2,6 +2,8 @@ package files
 
 import (
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -39,4 +41,18 @@ func long(path string) string {
 		return prefix + `UNC\` + share
 	}
 	return prefix + whole
+}
+
+// Stamp tells a file from its copies. It is "" for a missing file.
+func Stamp(path string) string {
+	f, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	var info windows.ByHandleFileInformation
+	if windows.GetFileInformationByHandle(windows.Handle(f.Fd()), &info) != nil {
+		return ""
+	}
+	return fmt.Sprint(info.FileIndexHigh, "-", info.FileIndexLow, "-", info.CreationTime.Nanoseconds())
 }

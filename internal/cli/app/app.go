@@ -58,8 +58,8 @@ type Plane interface {
 	Processes(ctx context.Context, r *space.Resident, seen doctorinput.Seen, flags string) []doctor.Service
 	// CheckNotOwned returns an error if the plane owns the lifecycle that values identify, so that a command must not change it.
 	CheckNotOwned(a *App, dir, space string, values map[string]any) error
-	// WarnOfSystemCreds warns if the space had a plane in its old directory (from), and the new one (dir) lacks the plane's system credentials.
-	WarnOfSystemCreds(a *App, space, from, dir string)
+	// WarnOfSystemCreds warns if a space has a plane, and dir lacks the plane's system credentials.
+	WarnOfSystemCreds(a *App, space string, hasPlane bool, dir string)
 }
 
 // New returns the environment of one run, and handles signals until Close.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -27,7 +26,7 @@ type ApplyCmd struct {
 	File     string   `arg:"" optional:"" help:"Policy file. With --previous or --stored it only names the policy, as its name does too." placeholder:"FILE"`
 	Yes      bool     `short:"y" help:"Apply without asking."`
 	Force    bool     `help:"With --yes: also make changes that lose or repeat messages, cannot be undone, widen access in ways that the plan cannot show, delete an adopted password or revoke most users."`
-	Out      string   `default:"creds" help:"Directory for the credentials of the listed users. A shared state keeps them itself, and copies them here only if you give this flag." placeholder:"DIR"`
+	Out      string   `default:"creds" help:"Directory for the credentials of the listed users. Default: the one that the target remembers, else creds. A shared state keeps them itself, and only copies them here." placeholder:"DIR"`
 	Renew    []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
 	Adopt    []string `help:"Take over a declared stream, bucket or STREAM/CONSUMER that this policy did not make; repeatable." placeholder:"NAME"`
 	Creds    string   `group:"Connection:" type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
@@ -59,7 +58,7 @@ type teamFlags struct {
 	Manifests string   `group:"In a team:" type:"path" help:"Write the Secrets to this folder instead of a cluster." placeholder:"DIR"`
 	Stored    bool     `group:"In a team:" help:"Apply the policy that was last applied, to renew and repair without its file."`
 	LeaveEnv  string   `group:"In a team:" help:"Apply although the target belongs to this environment, as after renaming it." placeholder:"NAME"`
-	Replace   bool     `group:"In a team:" help:"Apply although the checkout is old or has changes, or the cluster seems to be the wrong one."`
+	Replace   bool     `group:"In a team:" help:"Apply although the checkout or the nsc store is old, the file has changes, or the cluster seems to be the wrong one."`
 }
 
 func (ApplyCmd) Help() string {
@@ -91,11 +90,11 @@ func (c *ApplyCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	if err := c.checkMeantDirectory(a, into, req.Policy.Name); err != nil {
+	if err := a.Work.CheckFirst(c.start(a, req.Policy)); err != nil {
 		return err
 	}
 	job := &jobs.Apply{Policy: rollout.Policy{Options: c.Rollout(a, c.Yes, "apply?"), Target: into, NoServer: c.noServer(a)},
-		Work: a.Work, Servers: servers, File: c.File, InFile: req.Kept == "", Adopt: c.Adopt, Copies: a.Given["out"],
+		Work: a.Work, Servers: servers, File: c.File, InFile: req.Kept == "", Adopt: c.Adopt, OutNamed: a.Given["out"],
 		Secrets: c.Secrets, PublicURL: c.PublicURL, Manifests: c.Manifests, Remember: c.Remember, Replace: c.Replace}
 	job.Wrote = func(plan *apply.Plan) {
 		_ = a.Work.State.Then(func() error { c.showPasswords(a.Stdout, plan); return nil }) // the step cannot fail
@@ -109,7 +108,7 @@ func (c *ApplyCmd) run(a *app.App) error {
 	}
 	plan, err := job.Run(&req)
 	if plan != nil && !c.Plan && (err == nil || plan.Applied) {
-		a.Work.Trace(plan.Policy, filepath.Dir(c.File))
+		a.Work.Trace(c.start(a, req.Policy))
 	}
 	err = c.stillAdmitted(a, job.Revokes, plan, err)
 	if plan != nil && c.JSON() {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
@@ -98,22 +98,12 @@ func (c *ApplyCmd) choose(a *app.App, home string, files *policyfiles.Files, kep
 	return files, nil
 }
 
-// checkMeantDirectory refuses to start a second deployment of a policy, unless --dir asks for it.
-func (c *ApplyCmd) checkMeantDirectory(a *app.App, into target.Target, policy string) error {
-	named := a.Given["dir"] || a.Work.State != nil || a.Work.Flags() != ""
-	if here, _ := target.Policies(into.Home()); named || slices.Contains(here, policy) {
-		return nil
+func (c *ApplyCmd) start(a *app.App, policy *contract.Contract) workspace.Start {
+	s := workspace.Start{Kind: "policy", Name: policy.Name, Environment: contract.EnvironmentOf(policy), File: c.File}
+	s.Instead = func(flags string) string {
+		return "cotalctl apply " + show.Arg(c.File) + flags + a.Reach() + a.Repeat("env", "out")
 	}
-	found := workspace.Deployment(policy, filepath.Dir(c.File), ".").Flags()
-	if found == "" {
-		return nil
-	}
-	instead := "run cotalctl apply " + show.Arg(c.File) + found + a.Reach() + a.Repeat("out")
-	if c.Env != "" { // that target may belong to another environment
-		instead = "name the target of " + c.Env + " with --conf or --nsc"
-	}
-	return exit.Refused(fmt.Errorf("policy %s was applied with%s, and this run would start a second deployment; nothing was changed", policy, found),
-		"for a second one, add --dir "+show.Arg(c.Dir)+"; otherwise "+instead)
+	return s
 }
 
 func readPolicy(a *app.App, file string) (*policyfiles.Files, error) {

@@ -127,10 +127,12 @@ func chooseTarget(a *app.App, name string) error {
 		if err != nil || policy.Name() == "" || name != "" && policy.Name() != name {
 			continue
 		}
-		if found := workspace.Deployment(policy.Name(), "."); found.Flags() != "" {
-			a.Work.Target = found
-			app.PrintLines(a.Stderr, "cotalctl: note: using"+found.Flags())
-			break
+		for _, found := range workspace.Deployments(policy.Name(), ".") {
+			if found.Dir == "" {
+				a.Work.Target = found.Target
+				app.PrintLines(a.Stderr, "cotalctl: note: using"+found.Flags())
+				return nil
+			}
 		}
 	}
 	return nil

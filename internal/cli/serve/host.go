@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 )
 
 // Host runs the directory's broker for a serve command, unless another process already does.
@@ -159,7 +160,7 @@ func ProvisionQuietly(a *app.App, request space.Request) error {
 		return err
 	}
 	defer prepared.Close()
-	change, err := prepared.Provision()
+	change, err := jobs.Changer{}.Provisioning(env, prepared)
 	if err != nil {
 		return err
 	}

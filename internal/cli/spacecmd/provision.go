@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type ProvisionCmd struct {
@@ -27,6 +28,7 @@ type ProvisionSpaceCmd struct {
 	Adopt      bool   `help:"Only make an outdated copy of the space directory the current one, because the newer copy is lost."`
 	Shares     string `help:"Bound Cotal's messages, and charge them to their senders. Default: unchanged, and on for a new space." placeholder:"on|off"`
 	Force      bool   `help:"Also make changes that delete, strand or repeat stored messages."`
+	Replace    bool   `help:"Provision the contract although its git checkout is older than the version in force."`
 	flags.ConsentFlag
 	flags.LimitFlags
 	flags.DirFlag
@@ -67,9 +69,17 @@ func (c *ProvisionSpaceCmd) run(a *app.App) error {
 		return err
 	}
 	req.Creds, req.Fit = c.Creds, new(c.FitFlags.Before(a, "provision space", servers))
+	start := workspace.Start{Kind: "space", Name: c.Name, Instead: func(flags string) string { return "it with" + flags }}
+	if err := a.Work.CheckFirst(start); err != nil {
+		return err
+	}
 	changer := c.Changer(a)
+	changer.Replace = c.Replace
 	changer.Consent = c.Consent()
 	change, err := changer.Provision(a.Env(), a.Work, space.Under(operator, req), c.Adopt)
+	if err == nil && !c.Plan {
+		a.Work.Trace(start)
+	}
 	if change != nil && change.Verdict.Reason == apply.Harmful && !c.JSON() {
 		c.Offer(a, change.Verdict.Items)
 	}

@@ -198,6 +198,7 @@ func (c *spaceBackupCmd) spacesHere(a *app.App) (names []string, err error) {
 }
 
 func (c *spaceBackupCmd) backUp(a *app.App, req space.Request, store backup.Store, recipients []age.Recipient) (*madeBackup, error) {
+	req.Shared = a.Work.State != nil
 	s, err := space.Open(a.Env(), req, space.ToEdit)
 	if err != nil {
 		return nil, err

@@ -31,6 +31,8 @@ type SpaceMoveCmd struct {
 	Wait     flags.WaitFlag `default:"10m" help:"Longest wait for --url, and for a plane. Default: ${default}." placeholder:"DURATION"`
 	Undo     bool           `xor:"verb" help:"Open the source again. Refused once --url has pointed to the target."`
 	Drop     bool           `xor:"verb" help:"Delete the old streams and keys of a space that has moved."`
+
+	NoPlacement bool `help:"Drop the placement of every stream and bucket, for servers with another cluster name or other tags."`
 	flags.DirFlag
 	Timeout               flags.WaitFlag `group:"Connection:" default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	flags.ConnectionFlags `set:"server_help=Server URLs of the source. Default: the one that runs on the directory, else those that are remembered."`
@@ -68,7 +70,8 @@ func (c *SpaceMoveCmd) RunIn(a *app.App, env *space.Env) error {
 	if err != nil || c.Undo || c.Drop {
 		return c.CarryOut(a, change, err)
 	}
-	a.Plane.WarnOfSystemCreds(a, c.Name, c.Dir, c.To)
+	record, _ := space.Recorded(c.Dir, c.Name) // the plan has read it
+	a.Plane.WarnOfSystemCreds(a, c.Name, record.Plane, c.To)
 	if c.Plan || c.JSON() {
 		return c.CarryOut(a, change, nil)
 	}
@@ -122,6 +125,7 @@ func (c *SpaceMoveCmd) request(a *app.App) (r move.Request, err error) {
 	}
 	to, err := workspace.Local(c.To).Servers(a.Ctx, ask)
 	r.From, r.To = space.On(from, c.Dir, c.Name), space.On(to, c.To, c.Name)
+	r.To = space.Unplaced(c.NoPlacement, r.To)
 	r.From.PlanOnly, r.To.PlanOnly = c.Plan, c.Plan
 	r.To.Fit, r.To.Replicas = new(c.FitFlags.Before(a, "space move", to)), c.Replicas
 	return r, err

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
@@ -31,6 +32,8 @@ type spaceRestoreCmd struct {
 	Yes      bool     `short:"y" help:"Restore without asking."`
 	Undo     bool     `help:"Remove what an unfinished restore of the named space has made."`
 
+	Prepare        bool `help:"Only make the directory, so that new stock servers can start on the output of broker config."`
+	NoPlacement    bool `help:"Drop the placement of every stream and bucket, for servers with another cluster name or other tags."`
 	EndCredentials bool `help:"Revoke all credentials and secrets that were issued before the restore."`
 	backupFlags
 	flags.AgentFlags
@@ -59,6 +62,8 @@ type restoration struct {
 
 func (c *spaceRestoreCmd) check(a *app.App) error {
 	switch {
+	case c.Prepare && (c.Undo || c.Plan || c.NamesServers()):
+		return exit.Usage(errors.New("--prepare cannot be used with --undo, --plan or --server"), "it makes the directory before the servers run")
 	case c.Undo && (c.Name == "" || c.All || c.Plan):
 		return exit.Usage(errors.New("--undo takes the name of one space, and no --plan"), "")
 	case c.Undo:
@@ -124,6 +129,10 @@ func (c *spaceRestoreCmd) run(a *app.App) error {
 			return err
 		}
 	}
+	if old := a.Work.RemembersOther(servers.URLs); old != "" && !c.Remember && len(failures.Failed) < len(names) {
+		app.PrintLines(a.Stderr, "cotalctl: warning: later commands still go to "+old+"; to change that, give one of them --server "+
+			show.Arg(connect.Redacted(servers.URLs))+" --remember")
+	}
 	if c.JSON() {
 		_ = app.WriteJSON(a.Stdout, spacesDocument{"cotalctl/space-restore/v1", found, failures.Failed}) // Output.Complete reports a failed write
 	}
@@ -157,7 +166,7 @@ func (c *spaceRestoreCmd) find(a *app.App, store backup.Store, name string, iden
 
 // confirm lists the backups and, without --plan or --yes, asks before restoring.
 func (c *spaceRestoreCmd) confirm(a *app.App, found []*restoration) error {
-	if len(found) == 0 {
+	if len(found) == 0 || c.Prepare {
 		return nil
 	}
 	var lines []string
@@ -228,7 +237,12 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 		return nil
 	}
 	req := c.target(a, servers, r.Space)
-	change, release, err := space.Import(a.Env(), space.ImportRequest{Request: req, EndCredentials: c.EndCredentials}, r.reader)
+	if c.Prepare {
+		return c.prepare(a, req, r)
+	}
+	want := space.ImportRequest{Request: req, EndCredentials: c.EndCredentials}
+	want.Checked = func(info keydir.SpaceInfo) { a.Plane.WarnOfSystemCreds(a, r.Space, info.Plane, c.Dir) }
+	change, release, err := space.Import(a.Env(), want, r.reader)
 	if c.EndCredentials && errors.Is(err, space.ErrRestored) {
 		return exit.Refused(errors.Unwrap(err), `its credentials still work: end them with cotalctl revoke "*", and secrets with a takeover`)
 	}
@@ -259,17 +273,25 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 	if !c.JSON() {
 		app.PrintLines(a.Stdout, "space "+r.Space+" "+result)
 	}
-	a.Plane.WarnOfSystemCreds(a, r.Space, c.Dir, c.Dir)
 	if !c.Plan && !c.All {
 		a.NextOnServers(r.Space, change.Told())
 	}
 	return nil
 }
 
+func (c *spaceRestoreCmd) prepare(a *app.App, req space.Request, r *restoration) error {
+	if err := space.Prepare(a.Env(), req, r.reader); err != nil || c.JSON() {
+		return err
+	}
+	app.PrintLines(a.Stdout, fmt.Sprintf("%s is ready for space %s, which is not restored yet", show.Path(c.Dir), r.Space),
+		"start the servers on the output of cotalctl broker config"+a.Repeat("dir")+", then run this with --server in place of --prepare")
+	return nil
+}
+
 func (c *spaceRestoreCmd) target(a *app.App, servers connect.Servers, name string) space.Request {
 	req := c.request(servers, name)
 	req.Replicas, req.PlanOnly, req.Fit = c.Replicas, c.Plan, new(c.Before(a, "space restore", servers))
-	return req
+	return space.Unplaced(c.NoPlacement, req)
 }
 
 func (c *spaceRestoreCmd) undo(a *app.App, servers connect.Servers) error {

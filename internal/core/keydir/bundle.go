@@ -1,6 +1,7 @@
 package keydir
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
@@ -32,20 +34,36 @@ type Bundle struct {
 
 // Bundle reads a space. It includes only the seeds that the space's accounts name, never those of the operator or the system account.
 func (d *Dir) Bundle(space string) (*Bundle, error) {
+	b, err := d.bundle(space)
+	if err != nil {
+		return nil, err
+	}
+	if b.Info, err = d.Space(space); err != nil {
+		return nil, err
+	}
+	b.Info.Away = ""
+	for _, id := range sorted.Keys(b.Accounts) {
+		if err := d.bundleSeeds(b, space, id); err != nil {
+			return nil, err
+		}
+	}
+	return b, nil
+}
+
+// bundle reads the accounts and the records.
+func (d *Dir) bundle(space string) (*Bundle, error) {
 	b := &Bundle{Accounts: map[string]string{}, Seeds: map[string][]byte{}}
 	ids, err := d.AccountIDs(space)
 	if err != nil {
 		return nil, err
 	}
-	var infoErr, filesErr, issuedErr error
-	b.Info, infoErr = d.Space(space)
+	var filesErr, issuedErr error
 	b.Files, filesErr = d.readTree(filepath.Join("spaces", space))
 	b.Issued, issuedErr = d.readTree(issuedRel(space))
-	if err := errors.Join(infoErr, filesErr, issuedErr); err != nil {
+	if err := errors.Join(filesErr, issuedErr); err != nil {
 		return nil, err
 	}
-	b.Info.Away = ""
-	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return name == spaceFile || name == restoringFile || name == LogFile })
+	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return name == spaceFile || KindOf(name).Rule == Stays })
 	for _, id := range ids {
 		if err := d.bundleAccount(b, space, id); err != nil {
 			return nil, err
@@ -62,7 +80,13 @@ func (d *Dir) bundleAccount(b *Bundle, space, id string) error {
 	file := filepath.Base(accountRel(space, id))
 	delete(b.Files, file)
 	b.Accounts[id] = a.JWT
-	if b.Files[file+mergedSuffix], err = json.Marshal(mergeNote{mergeState: a.state}); err != nil {
+	b.Files[file+mergedSuffix], err = json.Marshal(mergeNote{mergeState: a.state})
+	return err
+}
+
+func (d *Dir) bundleSeeds(b *Bundle, space, id string) error {
+	a, err := d.Account(space, id)
+	if err != nil {
 		return err
 	}
 	keys := append(a.Claims.SigningKeys.Keys(), a.Public)
@@ -133,40 +157,93 @@ func (b *Bundle) Check(space string) error {
 	return errors.Join(errs...)
 }
 
-// joinIssued adds the records of credentials that the directory lacks. Minting changes no account, so a copy that seems current may.
-func (d *Dir) joinIssued(space string, records map[string][]byte) error {
-	have, err := d.list(issuedRel(space))
-	if err != nil {
-		return err
-	}
-	missing := maps.Clone(records)
-	for _, name := range append(have, completeFile) {
-		delete(missing, name)
-	}
-	return d.writeTree(issuedRel(space), missing)
+// Unpack writes a bundle's keys, files and accounts, but not space.yaml. This directory's operator signs the accounts. If keep is true, the
+// directory has all that the bundle has, and its version of the space stays. An account gets the revocations of both versions.
+func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
+	return Join(d, space, b, &Restoring{Keep: keep}, time.Time{})
 }
 
-// Unpack writes a bundle's keys, files and accounts, but not space.yaml. This directory's operator signs the accounts. If keep is true, the
-// directory's version of the space stays. In both cases an existing account gets the revocations of both versions.
-func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
-	if !keep {
-		for _, public := range slices.Sorted(maps.Keys(b.Seeds)) {
-			if _, err := d.write(keyPath(public), b.Seeds[public]); err != nil {
-				return err
-			}
-		}
-		if err := errors.Join(d.writeTree(issuedRel(space), b.Issued), d.writeTree(filepath.Join("spaces", space), b.Files)); err != nil {
-			return err
-		}
-	} else if err := d.joinIssued(space, b.Issued); err != nil {
+// Join is [Dir.Unpack] for any restore. See [KindOf] for the files.
+func Join(d *Dir, space string, b *Bundle, note *Restoring, now time.Time) error {
+	if err := d.joinSeeds(space, b, note.Keep); err != nil {
 		return err
 	}
-	for _, id := range slices.Sorted(maps.Keys(b.Accounts)) {
-		if err := d.unpackAccount(space, id, b.Accounts[id], keep); err != nil {
+	if !note.Keep || note.Partial {
+		if err := cmp.Or(d.joinIssued(space, b.Issued, note.Keep), d.joinFolder(space, b, note.Keep, now)); err != nil {
+			return err
+		}
+	}
+	for _, id := range sorted.Keys(b.Accounts) {
+		if err := d.unpackAccount(space, id, b.Accounts[id], note.Keep); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// joinSeeds writes a bundle's seeds. If the directory leads, it gets only those that it trusts and has lost.
+func (d *Dir) joinSeeds(space string, b *Bundle, keep bool) error {
+	var trusted map[string]bool
+	if keep {
+		own, err := d.bundle(space)
+		if err != nil {
+			return err
+		}
+		trusted = own.Signers()
+	}
+	for _, public := range sorted.Keys(b.Seeds) {
+		had, err := d.HasSeed(public)
+		if err == nil && (!keep || trusted[public] && !had) {
+			_, err = d.write(keyPath(public), b.Seeds[public])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *Dir) joinIssued(space string, records map[string][]byte, keep bool) error {
+	have, err := d.list(issuedRel(space))
+	if err != nil {
+		return err
+	}
+	if keep {
+		records = maps.Clone(records)
+		for _, name := range append(have, completeFile) {
+			delete(records, name)
+		}
+	}
+	return d.writeTree(issuedRel(space), records)
+}
+
+func (d *Dir) joinFolder(space string, b *Bundle, keep bool, now time.Time) error {
+	folder := filepath.Join("spaces", space)
+	own, err := d.readTree(folder)
+	if err != nil {
+		return err
+	}
+	leader, other := b.Files, own
+	if keep {
+		leader, other = other, leader
+	}
+	joined, err := joinFiles(leader, other, now)
+	if err != nil {
+		return err
+	}
+	var gone []string
+	for _, name := range sorted.Keys(own) {
+		if text, stays := joined[name]; !stays && name != spaceFile {
+			gone = append(gone, filepath.Join(folder, filepath.FromSlash(name)))
+		} else if bytes.Equal(text, own[name]) {
+			delete(joined, name)
+		}
+	}
+	maps.DeleteFunc(joined, func(name string, _ []byte) bool { return KindOf(name).Rule == Stays })
+	if err := d.writeTree(folder, joined); err != nil {
+		return err
+	}
+	return d.remove(gone...)
 }
 
 func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
@@ -192,7 +269,15 @@ func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
 		}
 		c.Revocations = had.withoutCovered(c.Revocations, current.Revocations)
 	}
-	if token, err = d.signAgain(token, c.Revocations, time.Unix(newest(token, other), 0)); err != nil {
+	next, err := tokenEntries(token)
+	if err == nil {
+		err = next.denyUntrusted(nil, other)
+	}
+	if err != nil {
+		return err
+	}
+	next.revoke(c.Revocations)
+	if token, err = d.signEntries(next.revised(revisionOf(token)), time.Unix(newest(token, other), 0)); err != nil {
 		return err
 	}
 	if had != nil && had.JWT != token { // servers may still have the replaced JWT, so remember it

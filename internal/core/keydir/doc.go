@@ -17,6 +17,8 @@
 //	  spaces/<space>/revoked.json         how long each revocation is needed
 //	  spaces/<space>/denials/             revocations that wait for a lock or a lease
 //	  spaces/<space>/contract.json        which version in contracts/ it was last provisioned with, unless that is embedded
+//	  spaces/<space>/deployment.json      the commit that was last applied, and where credentials were delivered
+//	  spaces/<space>/origin.lock          lets a backup tell this directory from a copy
 //	  spaces/<space>/gap.json             the time whose records were lost, as by a restore
 //	  spaces/<space>/creds/<name>.creds   credentials kept with the space
 //	  spaces/<space>/lockouts.jsonl       revocations in streams, which a restore repeats

@@ -22,9 +22,10 @@ type Restoring struct {
 	Stage  int      `json:"stage"`
 	Done   []string `json:"done"` // backup parts whose streams are restored
 
-	Before *SpaceInfo `json:"before,omitempty"` // the earlier record, if the directory had the space
-	Keep   bool       `json:"keep,omitempty"`   // the directory's version is at least as new as the backup's
-	Seeds  []string   `json:"seeds,omitempty"`  // public keys of the seeds that the restore added
+	Before  *SpaceInfo `json:"before,omitempty"`  // the earlier record, if the directory had the space
+	Keep    bool       `json:"keep,omitempty"`    // the directory's version leads
+	Partial bool       `json:"partial,omitempty"` // but it may lack records
+	Seeds   []string   `json:"seeds,omitempty"`   // public keys of the seeds that the restore added
 }
 
 func restoringRel(space string) string { return filepath.Join("spaces", space, restoringFile) }

@@ -117,17 +117,8 @@ func (d *Dir) DenyOnly(a *Account, held []string, more jwt.RevocationList, untru
 		return "", err
 	}
 	was := maps.Clone(next)
-	for _, token := range append(slices.Clone(held), a.JWT) {
-		version, err := tokenEntries(token)
-		if err != nil {
-			return "", err
-		}
-		next.markUntrusted(untrust, version)
-	}
-	for p := range next {
-		if key := untrustedBy(p); key != "" {
-			delete(next, position{claim: signingKeys, name: key})
-		}
+	if err := next.denyUntrusted(untrust, append(slices.Clone(held), a.JWT)...); err != nil {
+		return "", err
 	}
 	next.revoke(revoked)
 	next.revoke(more)

@@ -1,6 +1,7 @@
 package keydir
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -35,9 +36,9 @@ type Member struct {
 // Newest is the record of the user's current credential.
 func (m *Member) Newest() Issued { return m.Issued[len(m.Issued)-1] }
 
-// Add records a new credential. It replaces an earlier record with the same signing key, keeping the later issue time and the later expiry.
+// Add records a new credential. It replaces an earlier record with the same keys, keeping the later issue time and the later expiry.
 func (m *Member) Add(next Issued) {
-	if at := slices.IndexFunc(m.Issued, func(i Issued) bool { return i.Issuer == next.Issuer }); at >= 0 {
+	if at := slices.IndexFunc(m.Issued, func(i Issued) bool { return i.Issuer == next.Issuer && i.User == next.User }); at >= 0 {
 		next.IssuedAt, next.Expires = max(next.IssuedAt, m.Issued[at].IssuedAt), max(next.Expires, m.Issued[at].Expires)
 		m.Issued = slices.Delete(m.Issued, at, at+1)
 	}
@@ -88,18 +89,27 @@ func (r *Roster) Records() []Issued {
 // LostRosterHint is the hint for a missing or damaged roster.
 const LostRosterHint = `restore spaces/NAME/users.json; or remove it and the credentials, run cotalctl revoke "*", and apply with --force`
 
-func rosterRel(space string) string { return filepath.Join("spaces", space, "users.json") }
+const rosterFile = "users.json"
+
+func rosterRel(space string) string { return filepath.Join("spaces", space, rosterFile) }
+
+var errIncomplete = errors.New("the records of users are incomplete")
+
+func (r *Roster) complete() bool {
+	for _, m := range r.Users {
+		if m == nil || len(m.Issued) == 0 {
+			return false
+		}
+	}
+	return r.Users != nil
+}
 
 // Roster reads the roster of a space, which is empty if the space has none.
 func (d *Dir) Roster(space string) (*Roster, error) {
 	r := &Roster{}
 	there, err := d.readNote(rosterRel(space), r)
-	damaged := there && r.Users == nil
-	for _, m := range r.Users {
-		damaged = damaged || m == nil || len(m.Issued) == 0
-	}
-	if err == nil && damaged {
-		err = fmt.Errorf("%s: the records of users are incomplete", d.join(rosterRel(space)))
+	if err == nil && there && !r.complete() {
+		err = fmt.Errorf("%s: %w", d.join(rosterRel(space)), errIncomplete)
 	}
 	if err != nil {
 		return nil, exit.WithHint(err, LostRosterHint)

@@ -92,3 +92,20 @@ func (m *threeWay) joinUntrusted(keys []string, last entries) {
 		}
 	}
 }
+
+// denyUntrusted removes some signing keys from e, and those that any of the account's JWTs denies.
+func (e entries) denyUntrusted(keys []string, tokens ...string) error {
+	for _, token := range tokens {
+		version, err := tokenEntries(token)
+		if err != nil {
+			return err
+		}
+		e.markUntrusted(keys, version)
+	}
+	for p := range e {
+		if key := untrustedBy(p); key != "" {
+			delete(e, position{claim: signingKeys, name: key})
+		}
+	}
+	return nil
+}

@@ -305,6 +305,17 @@ func (u *accountUpdate) ensure(specs ...keydir.AccountSpec) error {
 	})
 }
 
+// revise lets a copy of the directory notice a change that no account shows, such as one of the roster or the contract. But such a change
+// must not need a push where it can have none.
+func (u *accountUpdate) revise() error {
+	if !u.provisioned() || u.req.Offline || u.servers.home.TakesNoPush() {
+		return nil
+	}
+	spec := u.accounts[0].spec
+	spec.Revise = true
+	return u.ensure(spec)
+}
+
 // chosen returns the accounts that a command acts on: the named account, or all for "".
 func (s *Space) chosen(account string) ([]string, error) {
 	declared := s.topology.Accounts // the check may replace them with the directory's

@@ -260,11 +260,8 @@ func (r *Rollout) writeAccounts() error {
 	if err := s.update(func(accounts.Record) error { return s.dir.RecordRevoked(s.name, users, s.edit.outdated, s.env.Now()) }); err != nil {
 		return err
 	}
-	// A copy of the directory must notice a change of the roster. But a renewal must not need a push where it can have none.
-	if s.provisioned() && len(r.planner.Orders)+len(users) > 0 && !s.req.Offline && !s.servers.home.TakesNoPush() {
-		spec := s.accounts[0].spec
-		spec.Revise = true
-		if err := s.ensure(spec); err != nil {
+	if len(r.planner.Orders)+len(users)+len(r.planner.Diff) > 0 {
+		if err := s.revise(); err != nil {
 			return err
 		}
 	}

@@ -238,6 +238,9 @@ func (s *Space) bundle(streams Inventory) (*keydir.Bundle, []backup.Account, err
 	if err == nil && filepath.IsAbs(b.Info.Contract) {
 		err = s.addContract(b)
 	}
+	if err == nil && !s.req.Shared { // each run has another copy of a shared state
+		err = keydir.Stamp(s.dir, s.name, b)
+	}
 	return b, listed, err
 }
 

@@ -19,49 +19,72 @@ const adminRole = "cotalctl:login"
 // adminRequests are all that its users may publish.
 var adminRequests = jwt.StringList{"$SYS.REQ.SERVER.PING.JSZ", "$SYS.REQ.SERVER.PING.STATSZ", "$SYS.REQ.ACCOUNT.*.CONNZ", "$SYS.REQ.SERVER.*.KICK"}
 
-func (r *calloutRollout) planAdmin() error {
+func (r *calloutRollout) planAdmin() (err error) {
 	if !r.want.Admin {
 		return nil
 	}
-	if r.dir.Guest() {
-		fmt.Fprintln(r.env.Notes, "cotalctl: note: the system account is the operator's, so cotalctl login will not list or drop connections")
-		return nil
+	if r.admin, err = r.lacksAdmin(); r.admin {
+		r.plan.Change("+ key in the system account, with which cotalctl login lists and drops connections")
 	}
-	key, _, _, err := r.dir.SystemSigner(adminRole)
+	return err
+}
+
+// lacksAdmin reports whether the key is missing, and can be added.
+func (s *Space) lacksAdmin() (bool, error) {
+	if s.dir.Guest() {
+		fmt.Fprintln(s.env.Notes, "cotalctl: note: the system account is the operator's, so cotalctl login will not list or drop connections")
+		return false, nil
+	}
+	key, _, _, err := s.dir.SystemSigner(adminRole)
 	if err == nil {
 		key.Wipe()
 	}
 	if !errors.Is(err, keydir.ErrNotFound) {
+		return false, err
+	}
+	held, err := s.servers.held(s.dir.SystemAccount())
+	return err == nil && !s.dir.SystemAhead(held), err
+}
+
+// restoreAdmin makes the key for a restored callout, because no backup has the system account.
+func (s *Space) restoreAdmin() error {
+	if !s.info.Callout || !s.contract.Policy {
+		return nil
+	}
+	lacks, err := s.lacksAdmin()
+	if lacks {
+		err = s.addAdmin()
+	}
+	if err != nil {
 		return err
 	}
-	held, err := r.servers.held(r.dir.SystemAccount())
-	r.admin = err == nil && !r.dir.SystemAhead(held)
-	if r.admin {
-		r.plan.Change("+ key in the system account, with which cotalctl login lists and drops connections")
-	}
-	return err
+	return s.servers.convergeSystem()
 }
 
 func (r *calloutRollout) writeAdmin() error {
 	if !r.admin {
 		return nil
 	}
-	key, public, err := r.newSigningKey()
+	return r.addAdmin()
+}
+
+func (s *Space) addAdmin() error {
+	key, public, err := s.newSigningKey()
 	if err != nil {
 		return err
 	}
-	held, err := r.servers.held(r.dir.SystemAccount())
+	held, err := s.servers.held(s.dir.SystemAccount())
 	if err != nil {
 		return err
 	}
-	if err := r.dir.KeepSigningKey(key); err != nil {
+	if err := s.dir.KeepSigningKey(key); err != nil {
 		return err
 	}
 	scope := jwt.NewUserScope()
 	scope.Key, scope.Role, scope.Description = public, adminRole, "lists and drops connections for cotalctl login"
 	scope.Template.Pub.Allow, scope.Template.Sub.Allow = adminRequests, jwt.StringList{"_INBOX_login.{{subject()}}.>"}
 	scope.Template.AllowedConnectionTypes = jwt.StringList{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
-	return r.update(func(record accounts.Record) error {
+	return s.update(func(record accounts.Record) error {
 		return record.EditSystem(held, func(c *jwt.AccountClaims) {
 			for _, lost := range keydir.ScopesByRole(c, adminRole) {
 				c.SigningKeys.Remove(lost.Key)

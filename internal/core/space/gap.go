@@ -87,11 +87,11 @@ func (s *Space) endGap(secretsToo bool) error {
 	})
 }
 
-// settleCredentials ends all credentials if the request says so, and otherwise records the gap since the backup. A directory that was kept
-// has no gap, unless the space has a plane: the plane's ledger is in the restored streams.
+// settleCredentials ends all credentials if the request says so, and otherwise records the gap since the backup. The directory that has
+// made the backup has no gap, unless the space has a plane: the plane's ledger is in the restored streams.
 func (i *importer) settleCredentials() error {
 	if !i.want.EndCredentials {
-		if i.note.Keep && !i.info.Plane {
+		if i.note.Keep && !i.note.Partial && !i.info.Plane {
 			return nil
 		}
 		return i.beginGap(i.backup.Manifest.Began)

@@ -62,7 +62,7 @@ func Host(env *Env, d *keydir.Dir, anyway bool) (*Hosted, error) {
 // Options returns server options that satisfy the contracts of all spaces.
 func (h *Hosted) Options() keydir.ServerOptions {
 	var out keydir.ServerOptions
-	if h.unread { // server.conf still has the limits of the contract that failed to load
+	if h.unread || len(h.spaces) == 0 { // server.conf has the limits of a contract that failed to load, or that a restore will bring
 		out = h.dir.ConfigOptions()
 	}
 	for _, s := range h.spaces {

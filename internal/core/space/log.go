@@ -1,6 +1,7 @@
 package space
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"path/filepath"
@@ -35,6 +36,8 @@ func (s logger) around(plan *provision.Plan, do func() error) error {
 	if !isNew && s.dir != nil && slices.ContainsFunc(plan.Actions, endsLogins) {
 		before = s.valid()
 	}
+	records := target.State{Home: Target{Dir: s.req.Dir}.Home(), Policy: s.name}
+	was, _ := records.AppliedText() // the log must not fail a change
 	err := do()
 	if plan.Pending() == 0 || s.dir == nil {
 		return err
@@ -53,8 +56,7 @@ func (s logger) around(plan *provision.Plan, do func() error) error {
 	if unread != nil || rec.Contract == "" { // no space has come of it
 		return err
 	}
-	if rec.applied() && isNew { // it was restored
-		text, _ := target.ReadFile(filepath.Join(rec.Dir, rec.Contract))
+	if text, _ := records.AppliedText(); rec.applied() && (isNew || !bytes.Equal(text, was)) { // it was restored
 		e.Policy = changelog.Text(text)
 		e.Barred = s.barred()
 	} else if !rec.applied() {

@@ -55,7 +55,7 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 	} else if rec.Contract != "" {
 		i.note.Before = &rec.SpaceInfo // the space exists there, so its streams have already reserved storage
 	}
-	accounts := func() error { _, err := i.compareAccounts(); return err }
+	twins := func() error { return keydir.CheckRestoredTwins(i.dir, i.name, sorted.Keys(bundle.Accounts)) }
 	unserved := func() error {
 		sameBroker := slices.ContainsFunc(sorted.Keys(s.Servers()), func(id string) bool { return there.Servers()[id] != "" })
 		if i.note.Before != nil || sameBroker { // the move drops an old copy, and refuses the other case
@@ -63,7 +63,8 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 		}
 		return i.checkAccounts()
 	}
-	if err := target.InTurn(i.setReplicas, i.openDir, accounts, i.checkSentinel, i.connect, unserved, i.checkServers); err != nil {
+	if err := target.InTurn(i.setReplicas, i.dropPlacements, i.openDir, twins, i.checkOwners, i.checkSentinel, i.connect, i.checkPushes,
+		unserved, i.checkServers); err != nil {
 		return nil, err
 	}
 	return there.Servers(), nil

@@ -27,7 +27,7 @@ func (s *Space) checkDirMade() error {
 	if s.req.Server == "" || s.req.PlanOnly || !isVacant(s.req.Dir) {
 		return nil
 	}
-	return exit.Failed(fmt.Errorf("server %s cannot trust the keys of %s, which do not exist yet", connect.Redacted(s.req.Server), show.Path(s.req.Dir)),
+	return exit.Failed(s.errNoKeys(),
 		"name its directory with --dir, or its operator with --operator; for a new server, provision the space without --server first, "+
 			"and run it with the output of cotalctl broker config")
 }
@@ -51,4 +51,8 @@ func checkClock(server string, ahead time.Duration) error {
 	}
 	return exit.Refused(fmt.Errorf("server %s is %v %s this clock; the limit is %v", server, ahead.Abs().Truncate(time.Second), side, maxClockSkew),
 		"correct the clock with NTP and run it again; nothing was changed")
+}
+
+func (s *Space) errNoKeys() error {
+	return fmt.Errorf("server %s cannot trust the keys of %s, which do not exist yet", connect.Redacted(s.req.Server), show.Path(s.req.Dir))
 }

@@ -27,6 +27,12 @@ func (u *accountUpdate) provision(plan *provision.Plan, system *systemEdit) erro
 	if err := u.begin(plan); err != nil {
 		return err
 	}
+	replaces := slices.ContainsFunc(plan.Actions, func(a provision.Action) bool { return a.Kind == provision.KindContract })
+	if replaces {
+		if err := u.revise(); err != nil {
+			return err
+		}
+	}
 	if err := u.ensureAccounts(); err != nil {
 		return err
 	}
@@ -52,7 +58,7 @@ func (u *accountUpdate) provision(plan *provision.Plan, system *systemEdit) erro
 		return err
 	}
 	err := target.InTurn(u.servers.converge, u.servers.checkAdmitted, func() error { return u.applyPlan(plan) })
-	if err != nil && slices.ContainsFunc(plan.Actions, func(a provision.Action) bool { return a.Kind == provision.KindContract }) {
+	if err != nil && replaces {
 		fmt.Fprintln(u.env.Notes, "cotalctl: warning: new credentials already follow the new contract, but the servers may not: "+
 			"run this again, or provision the old contract")
 	}

@@ -15,10 +15,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -29,6 +31,8 @@ type ImportRequest struct {
 	StayShut bool   // the caller ends the import with Reopen
 
 	EndCredentials bool // revoke everything that was issued before the restore
+
+	Checked func(keydir.SpaceInfo) // gets the backup's record before anything changes; may be nil
 }
 
 // importer is a space that is being restored from a backup.
@@ -48,10 +52,13 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 	s.name = r.Manifest.Space
 	s.req.Away = true // checkDirectory checks the mark
 	i := &importer{Space: s, want: req, backup: r}
-	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.checkDirMade, i.checkEmbedded, s.openDir, i.checkDirectory,
-		i.connect, i.checkAccounts, i.checkServers); err != nil {
+	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.dropPlacements, i.checkDirMade, i.checkEmbedded, s.openDir,
+		i.checkDirectory, i.connect, i.checkPushes, i.checkAccounts, i.checkServers); err != nil {
 		s.Close()
 		return nil, nil, err
+	}
+	if req.Checked != nil && i.dir != nil {
+		req.Checked(i.info)
 	}
 	plan := i.plan()
 	return s.newChange(plan, func() error {
@@ -60,6 +67,15 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 		}
 		return i.apply()
 	}), s.Close, nil
+}
+
+// Prepare makes the directory for a restore, so that stock servers can be started on its configuration. It restores nothing.
+func Prepare(env *Env, req Request, r *backup.Reader) error {
+	s := newSpace(env, req, toRestore)
+	defer s.Close()
+	s.name = r.Manifest.Space
+	i := &importer{Space: s, backup: r}
+	return target.InTurn(i.read, i.loadContract, s.openDir, s.writeConfig)
 }
 
 // read verifies the backup and decodes its contents part.
@@ -164,13 +180,40 @@ func (i *importer) setReplicas() error {
 	return nil
 }
 
-// checkDirMade is [Space.checkDirMade] with another hint. Provisioning first, as that one advises, would take the name that the backup needs.
-func (i *importer) checkDirMade() error {
-	if err := i.Space.checkDirMade(); err != nil {
-		return exit.Failed(errors.Unwrap(err), "name its directory with --dir; for a new one, provision a space of another name without --server first, "+
-			"and run the server with the output of cotalctl broker config; or provision that space with --operator")
+// Unplaced returns a request that restores the streams without their placements, if so is true.
+func Unplaced(so bool, req Request) Request {
+	req.unplaced = so
+	return req
+}
+
+func (i *importer) dropPlacements() error {
+	if !i.req.unplaced {
+		return nil
+	}
+	var names []string
+	for _, streams := range sorted.Values(i.Streams) {
+		for n := range streams {
+			if had, err := snapshot.Unplace(&streams[n]); err != nil {
+				return err
+			} else if had {
+				names = append(names, streams[n].Name)
+			}
+		}
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(i.env.Notes, "cotalctl: note: the placement of %s is dropped: change it in the policy or contract before you apply that again\n",
+			apply.Names(names))
 	}
 	return nil
+}
+
+// checkDirMade is [Space.checkDirMade] with another hint, and for a plan too.
+func (i *importer) checkDirMade() error {
+	if i.req.Server == "" || !isVacant(i.req.Dir) {
+		return nil
+	}
+	return exit.Failed(i.errNoKeys(), "name its directory with --dir; for a new one, run this with --prepare in place of --server, "+
+		"and start the servers on the output of cotalctl broker config; under your own operator, provision a space of another name with --operator")
 }
 
 // checkEmbedded refuses replicas without a cluster. It can tell that for a new directory before that is made.

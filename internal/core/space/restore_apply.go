@@ -91,7 +91,7 @@ func (i *importer) unpack() error {
 			}
 		}
 	}
-	if err := i.update(func(r accounts.Record) error { return r.Restore(i.Bundle, i.note.Keep) }); err != nil {
+	if err := i.update(func(r accounts.Record) error { return r.Restore(i.Bundle, i.note) }); err != nil {
 		return err
 	}
 	if i.note.Before != nil {
@@ -197,7 +197,10 @@ func (s *Space) beginOpening(note *keydir.Restoring) error {
 		return exit.Refused(fmt.Errorf("the restore of space %s is not finished", s.name), "run it again to continue, or abandon it")
 	}
 	note.Stage = keydir.RestoreOpening
-	if err := s.dir.NoteRestoring(s.name, note); err != nil || note.Keep {
+	if err := s.dir.NoteRestoring(s.name, note); err != nil {
+		return err
+	}
+	if err := s.restoreAdmin(); err != nil || note.Keep {
 		return err
 	}
 	system, err := s.systemKeys()

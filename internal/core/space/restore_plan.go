@@ -42,8 +42,7 @@ func (i *importer) checkDirectory() error {
 	if err := keydir.CheckRestoredTwins(i.dir, i.name, sorted.Keys(i.Bundle.Accounts)); err != nil {
 		return err
 	}
-	newer, err := i.compareAccounts()
-	if err != nil {
+	if err := i.checkOwners(); err != nil {
 		return err
 	}
 	if err := i.checkSentinel(); err != nil {
@@ -60,10 +59,11 @@ func (i *importer) checkDirectory() error {
 	if err == nil && !i.want.Away {
 		err = rec.Here()
 	}
-	if err == nil && rec.Contract != "" {
-		i.note.Before, i.note.Keep = &rec.SpaceInfo, !newer
+	if err != nil || rec.Contract == "" {
+		return err
 	}
-	return err
+	i.note.Before = &rec.SpaceInfo
+	return i.chooseLeader()
 }
 
 // resume continues an unfinished restore. With a different backup it starts over, unless clients may have been admitted.
@@ -82,31 +82,28 @@ func (i *importer) resume(earlier *keydir.Restoring) error {
 	return nil
 }
 
-// compareAccounts reports whether the backup has a newer version of any account than the directory.
-func (i *importer) compareAccounts() (newer bool, err error) {
+// checkOwners fails if the directory has one of the backup's accounts elsewhere, or another one in its place.
+func (i *importer) checkOwners() error {
 	all, err := i.dir.Accounts()
 	if err != nil {
-		return false, err
+		return err
 	}
 	claims := i.claims()
 	for id, c := range claims {
 		at := slices.IndexFunc(all, func(a *keydir.Account) bool { return a.Public == c.Subject || a.Space == i.name && a.Account == id })
 		switch {
 		case c.Subject == i.dir.SystemAccount():
-			return false, exit.Refused(fmt.Errorf("account %s has the key of the system account", c.Name), "")
+			return exit.Refused(fmt.Errorf("account %s has the key of the system account", c.Name), "")
 		case at < 0:
-			newer = true
 		case all[at].Public != c.Subject:
-			return false, exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, the backup's is %s", show.Path(i.req.Dir), i.name,
+			return exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, the backup's is %s", show.Path(i.req.Dir), i.name,
 				all[at].Public, c.Subject), "name another directory with --dir")
 		case all[at].Space != i.name || all[at].Account != id:
-			return false, exit.Refused(fmt.Errorf("account %s is already in %s as %s", c.Subject, show.Path(i.req.Dir), all[at].Name),
+			return exit.Refused(fmt.Errorf("account %s is already in %s as %s", c.Subject, show.Path(i.req.Dir), all[at].Name),
 				"name another directory with --dir")
-		case c.IssuedAt > all[at].Claims.IssuedAt:
-			newer = true
 		}
 	}
-	return newer, nil
+	return nil
 }
 
 // checkSentinel refuses a second callout for logins without a JWT, because a server has only one default_sentinel.
@@ -165,7 +162,11 @@ func (i *importer) checkNewest(id string, c *jwt.AccountClaims, held []string) (
 			return err
 		}
 	}
-	return i.dir.CheckCurrent(a, slices.DeleteFunc(slices.Clone(held), keydir.IsShut))
+	news := slices.DeleteFunc(slices.Clone(held), keydir.IsShut)
+	if own, err := i.dir.Account(i.name, id); err == nil {
+		news = slices.DeleteFunc(news, func(token string) bool { return i.dir.CheckCurrent(own, []string{token}) == nil })
+	}
+	return i.dir.CheckCurrent(a, news)
 }
 
 // ErrRestored is returned for a backup that has already been restored here.
@@ -249,6 +250,35 @@ func (i *importer) checkServers() error {
 	return cmp.Or(place(streams, free, i.note.Before == nil), checkFit(streams, capacitiesOf(found)))
 }
 
+// checkPushes fails if the servers could not get the accounts.
+func (i *importer) checkPushes() error {
+	if i.dir == nil {
+		return nil
+	}
+	if err := cmp.Or(i.dir.SignerReady(), i.Bundle.SignersReady()); err != nil || !i.servers.external() {
+		return err
+	}
+	v := &i.servers
+	if _, err := v.held(i.dir.SystemAccount()); err != nil {
+		return err
+	}
+	if v.home.TakesNoPush() {
+		return exit.Refused(errors.New("no server has a resolver of type full, so the space could not be shut and opened"),
+			"run the servers with the resolver of cotalctl broker config")
+	}
+	claims := i.claims()
+	for _, id := range sorted.Keys(claims) {
+		if size := len(i.Bundle.Accounts[id]); size > v.maxPayload() {
+			return exit.Refused(fmt.Errorf("account %s has %d bytes, but the servers take only %d", claims[id].Name, size, v.maxPayload()),
+				"raise max_payload")
+		}
+		if err := v.home.CheckTrusts(claims[id].Subject, i.dir.SignerKey()); err != nil {
+			return v.withRemedy(err)
+		}
+	}
+	return nil
+}
+
 // checkFit fails if the servers would refuse the settings of a stream or of one of its durables.
 func checkFit(streams []snapshot.Stream, servers []provision.Capacity) error {
 	for _, s := range streams {
@@ -261,8 +291,12 @@ func checkFit(streams []snapshot.Stream, servers []provision.Capacity) error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
+			hint := "configure the servers like those that the space comes from"
+			if config["placement"] != nil {
+				hint += ", or let them place the streams with --no-placement"
+			}
 			if why := provision.WhyUnfit(config, servers); why != "" {
-				return exit.Refused(fmt.Errorf("%s: %s", name, why), "configure the servers like those that the space comes from")
+				return exit.Refused(fmt.Errorf("%s: %s", name, why), hint)
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -161,4 +162,12 @@ func forget(k *keydir.Known, names ...string) (removed []string) {
 		return gone
 	})
 	return sorted.Set(removed)
+}
+
+// ownServers lists the recorded addresses of a directory's servers, and reports whether none of some URLs is among them.
+func ownServers(d *keydir.Dir, urls string) (list string, stranger bool) {
+	known, _ := d.Servers() // it is only for a hint
+	own := sorted.Set(slice.Map(known, func(s keydir.Server) string { return servermemory.Address(s.Address) }))
+	isOwn := func(url string) bool { return slices.Contains(own, servermemory.Address(url)) }
+	return textfmt.Some(own, 5), !slices.ContainsFunc(strings.Split(connect.Redacted(urls), ","), isOwn)
 }

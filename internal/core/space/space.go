@@ -55,6 +55,7 @@ type Request struct {
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
 	AskPlane func(values map[string]any) error
 
+	unplaced          bool          // see [Unplaced]
 	operator          *Operator     // see [Under]
 	stated            census.Stated // see [On]; Fit takes precedence
 	forget, ownLogins []string      // see [target.Request]

@@ -11,12 +11,14 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
@@ -236,4 +238,34 @@ func StoredContract(d *keydir.Dir, space string) (*contract.Contract, error) {
 		return nil, err
 	}
 	return rec.at(version).contract()
+}
+
+// Source is where a contract that is being provisioned was read.
+type Source struct {
+	Records target.State
+	Name    string
+	Path    string
+	Texts   map[string][]byte // the files of a folder
+	Policy  []byte            // or the text of a policy
+	InForce bool
+}
+
+// Source returns nil for a contract that is built in, or that only the directory has.
+func (s *Space) Source() *Source {
+	info, err := os.Stat(s.info.Contract)
+	if s.version == "" || err != nil {
+		return nil
+	}
+	stored, _ := s.recorded.version() // the plan reports the error
+	from := &Source{Records: target.State{Home: Target{Dir: s.req.Dir}.Home(), Policy: s.name}, Name: s.contract.Name, Path: s.info.Contract,
+		InForce: stored == s.version}
+	switch {
+	case files.Inside(from.Records.Home, from.Path):
+		return nil
+	case info.IsDir():
+		from.Texts = s.texts
+	default:
+		from.Policy = sorted.Values(s.texts)[0]
+	}
+	return from
 }

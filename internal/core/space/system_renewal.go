@@ -214,7 +214,7 @@ func (d *dialer) systemCreds(path string) (*nats.Conn, error) {
 	case refused && !d.dir.Guest() && !r.req.PlanOnly && r.broker == nil && r.run(true) == nil:
 		return d.systemFile(path)
 	case refused && r.broker == nil:
-		return nil, LostKey(d.dir, err)
+		return nil, LostKey(d.dir, d.url, err)
 	case errors.Is(err, connect.ErrExpired):
 		return nil, ExpiredSystem(err, d.dir.Path())
 	}

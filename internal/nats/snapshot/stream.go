@@ -85,6 +85,16 @@ func (s Stream) Copies() bool {
 	return set.Mirror != nil || len(set.Sources) > 0
 }
 
+// Unplace removes a stream's placement, and reports whether it had one.
+func Unplace(s *Stream) (had bool, err error) {
+	var config struct{ Placement map[string]any }
+	if err := json.Unmarshal(s.Config, &config); err != nil || len(config.Placement) == 0 {
+		return false, err
+	}
+	s.Config, err = with(s.Config, map[string]any{"placement": nil})
+	return true, err
+}
+
 // with returns config with the given fields set.
 func with(config json.RawMessage, fields map[string]any) (json.RawMessage, error) {
 	var all map[string]json.RawMessage

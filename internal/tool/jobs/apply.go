@@ -40,10 +40,10 @@ type Apply struct {
 	Work           *workspace.Workspace
 	Servers        connect.Servers
 
-	File   string // the policy's file, or what else names the policy
-	InFile bool   // the request's text was read from File
-	Adopt  []string
-	Copies bool // a shared state also writes the credentials to the request's Out
+	File     string // the policy's file, or what else names the policy
+	InFile   bool   // the request's text was read from File
+	Adopt    []string
+	OutNamed bool // the user has chosen the request's Out, so a shared state copies the credentials there
 
 	Secrets   []string
 	PublicURL string
@@ -55,10 +55,15 @@ type Apply struct {
 // Run checks a policy and applies it. The plan is nil if none could be made. Afterwards a.Revokes says whether a run that stopped would
 // have revoked users, and req.Out is where the credentials are.
 func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
-	into, asked := a.Target, req.Out
+	into := &deployment{Target: a.Target, job: a, records: target.State{Home: a.Target.Home(), Policy: req.Policy.Name}}
+	req.Replace = a.Replace
 	if err := target.CheckEnvironment(into.Home(), *req); err != nil {
 		return nil, err
 	}
+	if err := into.chooseFolder(req); err != nil {
+		return nil, err
+	}
+	asked := req.Out
 	for _, folder := range a.folders(string(asked)) {
 		if err := req.CheckFolder(into.Home(), folder); err != nil {
 			return nil, err
@@ -72,13 +77,16 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 		err = a.share(req)
 	}
 	if err == nil {
-		err = loader.CheckRecorded(target.State{Home: into.Home(), Policy: req.Policy.Name}, req.Policy, a.File)
+		err = into.admit(*req)
+	}
+	if err == nil {
+		err = loader.CheckRecorded(into.records, req.Policy, a.File)
 	}
 	if err != nil {
 		a.Revokes = rollout.DropsUsers(into, *req)
 		return nil, err
 	}
-	delivery, err := a.withSecrets()
+	delivery, err := a.withSecrets(into)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +119,7 @@ func checkLeftOut(into target.Target, policy *contract.Contract) error {
 }
 
 // withSecrets adds the delivery of Secrets to the target.
-func (a *Apply) withSecrets() (_ *secrets.Target, err error) {
+func (a *Apply) withSecrets(into target.Target) (_ *secrets.Target, err error) {
 	if a.PublicURL != connect.Redacted(a.PublicURL) {
 		return nil, exit.Usage(errors.New("--public-url has a login, which every user would get"), "leave the login out")
 	}
@@ -119,37 +127,23 @@ func (a *Apply) withSecrets() (_ *secrets.Target, err error) {
 	if a.Servers.TLS.CA != "" {
 		ca, err = source.ReadFile(a.Servers.TLS.CA)
 	}
-	return &secrets.Target{Target: a.Target, Namespaces: a.Secrets, PublicURL: a.PublicURL, Server: connect.Redacted(a.Servers.URLs), CA: string(ca),
+	return &secrets.Target{Target: into, Namespaces: a.Secrets, PublicURL: a.PublicURL, Server: connect.Redacted(a.Servers.URLs), CA: string(ca),
 		Renewed: a.Remember, Replace: a.Replace, Manifests: a.Manifests != ""}, cmp.Or(err, target.Out(a.Manifests).Check())
 }
 
-// share prepares a request for a shared state, which keeps the credentials itself. It refuses an old checkout.
+// share prepares a request for a shared state, which keeps the credentials itself.
 func (a *Apply) share(req *target.Request) error {
 	shared := a.Work.State
 	if shared == nil {
 		return nil
 	}
-	if err := req.Out.Check(); err != nil && a.Copies {
+	if err := req.Out.Check(); err != nil && a.OutNamed {
 		return err
 	}
 	req.Out = target.Out(shared.Path(state.Out, req.Policy.Name))
 	written, _ := os.ReadDir(string(req.Out)) // there are none at first
 	shared.Reserve(len(req.Policy.Users) - len(slice.Filter(written, func(e os.DirEntry) bool { return e.Name()[0] != '.' })))
-	checkout := state.Checkout{Policy: req.Policy.Name, Text: req.Text, Replace: a.Replace}
-	if a.InFile {
-		checkout.File = a.File
-	}
-	records := target.State{Home: a.Target.Home(), Policy: req.Policy.Name}
-	checkout.Reverts = func() bool { return contract.EnvironmentOf(req.Policy) != "" && records.Reverts(req.Policy) }
-	var err error
-	if checkout.Applied, err = records.AppliedText(); err != nil {
-		return err
-	}
-	if err = shared.Accept(checkout); err != nil && a.Plan {
-		fmt.Fprintf(req.Notes, "cotalctl: note: without --plan this run is refused: %s\n", err)
-		return nil
-	}
-	return err
+	return nil
 }
 
 // handOut writes the manifests, and the copies of a state's credentials.
@@ -163,7 +157,7 @@ func (a *Apply) handOut(from *secrets.Target, req target.Request, out string) er
 				a.Print("the manifests in " + show.Path(a.Manifests) + " are up to date; give --manifests to every apply")
 			}
 		}
-		if a.Work.State != nil && a.Copies {
+		if a.Work.State != nil && a.OutNamed {
 			if err = cmp.Or(err, from.WriteCopies(req.Context, req.Policy.Name, workspace.Absolute(out))); err == nil {
 				a.Print("copies of the credentials are in " + show.Path(out))
 			}
@@ -182,7 +176,7 @@ func (a *Apply) folders(out string) (all []string) {
 	if a.Manifests != "" {
 		all = append(all, a.Manifests)
 	}
-	if a.Work.State != nil && a.Copies {
+	if a.Work.State != nil && a.OutNamed {
 		all = append(all, out)
 	}
 	return all

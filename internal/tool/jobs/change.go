@@ -34,6 +34,7 @@ type Changer struct {
 	PlanOnly bool
 	Offline  bool
 	Consent  apply.Consent
+	Replace  bool                // provision a contract although its checkout is old
 	Show     func(Outcome) error // is called once, unless applying fails
 }
 
@@ -77,7 +78,7 @@ func (c Changer) Provision(env *space.Env, w *workspace.Workspace, req space.Req
 		return nil, err
 	}
 	defer s.Close()
-	plan := s.Provision
+	plan := func() (*space.Change, error) { return c.Provisioning(env, s) }
 	if adopt {
 		plan = s.Adopt
 	}

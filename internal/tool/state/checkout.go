@@ -1,7 +1,7 @@
 package state
 
 import (
-	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,130 +11,237 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 )
 
-// commit says where the applied version of a policy came from. A swap alone would let an old checkout undo a colleague's change.
-type commit struct {
-	ID string `json:"id"` // the last commit that touched a file of the policy
-	// Departed means that another text was applied since, by --previous, --as-found or --replace. That commit must not silently undo it.
-	Departed bool `json:"departed,omitempty"`
-
-	// A squash or a rebase replaces the commit by another with the same text. But so does a revert, and a checkout from before that is old.
-	Text    string   `json:"text,omitempty"`    // see [tracked.textAt]
-	Include []string `json:"include,omitempty"` // what the policy included then
-	Earlier []string `json:"earlier,omitempty"` // the commits before ID that had that text too
-	At      int64    `json:"at,omitempty"`      // when ID was committed; its replacement is not older
-}
-
-// Checkout is a policy that a run is about to apply.
+// Checkout is a policy or contract that a run is about to apply, to any target.
 type Checkout struct {
-	Policy        string
-	File          string // "" for a version that the state itself has kept
-	Text, Applied []byte // Applied is the text that was last applied, or nil
-	Replace       bool   // accept it without a check
+	File    string            // "" for a version that the target itself has kept
+	Text    []byte            // of a policy
+	Texts   map[string][]byte // of a contract, whose folder File is
+	Same    bool              // it is the text in force
+	Replace bool              // accept it without a check
+	// Strict also refuses what may be old, and not only what is known to be. That is for a policy in a shared state.
+	Strict bool
 	// Reverts reports whether it says the same as the version before the applied one, as after a commit for another environment. It may be nil.
 	Reverts func() bool
+	// Undoes reports whether it takes back a change that came with a commit which it lacks. If has is nil, any change counts.
+	Undoes func(has func(commit string) bool) bool
 }
 
-const replaceHint = "; --replace applies it as it is"
-
-// Accept refuses a changed policy that is not committed, or whose checkout lacks the commit that was last applied. It notes the policy's
-// commit for the next save.
-func (s *Session) Accept(c Checkout) error {
-	was := s.next.Commits[c.Policy]
-	same := bytes.Equal(policyfiles.Plain(c.Text), policyfiles.Plain(c.Applied))
-	policy := track(c.File, c.Text)
-	now, err := s.commitOf(c.File, policy)
-	inGit := !errors.Is(err, errNoRepository)
-	if err == nil && c.File != "" {
-		err = s.checkFollows(c, policy, was, now)
-	}
-	switch {
-	case c.Replace && now != "", err == nil && c.File != "":
-		if was.Departed = false; was.ID != now {
-			was = s.describe(policy, now)
-		}
-	case errors.Is(err, errShallow) && !c.Replace: // even if the policy is unchanged, so that a job's first run shows the fault
-		return err
-	case same, !inGit && was.ID == "":
-		return nil
-	case c.Replace, c.File == "":
-		was.Departed = true
-	default:
-		return err
-	}
-	s.next.Commits = maps.Clone(s.next.Commits)
-	if s.next.Commits == nil {
-		s.next.Commits = map[string]commit{}
-	}
-	s.next.Commits[c.Policy] = was
-	return nil
-}
+const (
+	replaceHint = "; --replace applies it as it is"
+	maxBehind   = 32
+)
 
 var (
 	errNoRepository = errors.New("is not in a git repository")
 	errShallow      = errors.New("is in a shallow clone, which does not show its last change")
 )
 
-// commitOf returns the last commit that touched the policy. It fails unless its files are as committed.
-func (s *Session) commitOf(file string, policy tracked) (string, error) {
-	if file == "" {
-		return "", nil
-	}
-	refuse := func(why error, hint string) (string, error) {
-		return "", exit.Refused(fmt.Errorf("%s %w; nothing was changed", show.Path(file), why), hint+replaceHint)
-	}
-	switch shallow, err := git(s.ctx, policy.folder, nil, "rev-parse", "--is-shallow-repository"); {
-	case err != nil:
-		return refuse(fmt.Errorf("%w, so it may be an old version (%w)", errNoRepository, err), "apply it from a clone")
-	case shallow == "true":
-		return refuse(errShallow, "run git fetch --unshallow, or check out with fetch-depth: 0")
-	}
-	if changed := policy.uncommitted(s.ctx); changed != "" {
-		file = changed
-		return refuse(errors.New("has changes that are not committed, so the next run from git would undo them"), "commit it")
-	}
-	return policy.commits(s.ctx, "-1")
+// position is what git knows of a checkout.
+type position struct {
+	Checkout
+	tracked
+	ctx     context.Context
+	id      string // the last commit that touched it
+	shallow bool
+	edited  string // a file that is not as committed, or ""
 }
 
-// describe returns the record of the last commit that touched a policy. If git fails, only the commit's descendants will be accepted.
-func (s *Session) describe(policy tracked, id string) commit {
-	record := commit{ID: id, Text: policy.textAt(s.ctx, "HEAD"), Include: policy.include, At: s.committedAt(policy.folder, id)}
-	commits, err := policy.bringing(s.ctx, record.Text, record.At)
-	if err != nil {
-		return commit{ID: id}
+// Follow refuses a checkout that would undo the commit which was last applied. It returns the record for after the run, and a doubt that
+// the plan must show, or "".
+func (c Checkout) Follow(ctx context.Context, was target.Commit) (next target.Commit, doubt string, err error) {
+	if c.File == "" {
+		return c.departing(was), "", nil
 	}
-	record.Earlier = slices.DeleteFunc(commits, func(other string) bool { return other == id })
+	p, err := c.find(ctx)
+	switch {
+	case ctx.Err() != nil:
+		return was, "", ctx.Err()
+	case err == nil:
+		return p.follow(was)
+	case c.Same || was.ID == "":
+		return was, "", nil
+	case c.Replace:
+	case c.Strict:
+		return was, "", refuseFile(c.File, fmt.Errorf("%w, so it may be an old version (%w)", errNoRepository, err), "apply it from a clone")
+	default:
+		doubt = fmt.Sprintf("was last applied from commit %.12s, and git cannot tell whether this version is older", was.ID)
+	}
+	return c.departing(was), doubt, nil
+}
+
+// departing returns the record for a text that no commit stands for.
+func (c Checkout) departing(was target.Commit) target.Commit {
+	was.Departed = was.Departed || !c.Same
+	return was
+}
+
+func refuseFile(file string, why error, hint string) error {
+	return exit.Refused(fmt.Errorf("%s %w; nothing was changed", show.Path(file), why), hint+replaceHint)
+}
+
+func (c Checkout) find(ctx context.Context) (p position, err error) {
+	p = position{Checkout: c, tracked: track(c.File, c.Text), ctx: ctx}
+	if c.Texts != nil {
+		p.tracked = trackContract(c.File, c.Texts)
+	}
+	if !c.Strict && Root(p.folder) == "" {
+		return p, errNoRepository
+	}
+	shallow, err := p.git("rev-parse", "--is-shallow-repository")
+	if err != nil {
+		return p, err
+	}
+	p.shallow = shallow == "true"
+	p.edited = p.uncommitted(ctx)
+	if p.id, err = p.commits(ctx, "-1"); p.id == "" { // a generated file is as old as its checkout
+		p.id, err = p.git("rev-parse", "--verify", "HEAD")
+	}
+	if c.Strict && p.edited != "" { // there may be no commit at all
+		return p, nil
+	}
+	return p, err
+}
+
+func (p position) git(args ...string) (string, error) { return git(p.ctx, p.folder, nil, args...) }
+
+func (p position) follow(was target.Commit) (next target.Commit, doubt string, err error) {
+	if p.Strict && (p.shallow || p.edited != "") {
+		return p.departing(was), "", p.checkCommitted()
+	}
+	follows, unchanged := p.compare(was)
+	older := !follows && p.isOlder(was)
+	assumed := !follows && !older && p.shallow // by its date
+	stale := !follows && !assumed
+	returns := follows && was.Departed && p.edited == "" && (unchanged || p.Reverts != nil && p.Reverts())
+	switch {
+	case p.Replace:
+	case p.Same && (stale || returns):
+		return was, "", nil
+	case stale && (p.Strict || p.undoes(older)):
+		return was, "", exit.Refused(fmt.Errorf("this checkout is out of date: %s was last applied from commit %.12s, which it lacks; nothing was changed",
+			show.Path(p.File), was.ID), "pull; if you mean to go back, or that commit was changed on its way here,"+replaceHint[1:])
+	case older:
+		return was, "", nil
+	case returns && p.Strict:
+		return was, "", refuseFile(p.File, errors.New("was replaced by --previous, --as-found or --replace, and has not changed since"),
+			"commit the policy that should be in force")
+	case returns:
+		doubt = "undoes a version that was applied without a commit"
+	case assumed && !p.Same && p.undoes(false):
+		doubt = fmt.Sprintf("may undo commit %.12s, and a shallow clone does not show whether it has that commit", was.ID)
+	}
+	next = was
+	if was.ID != p.id {
+		next = p.describe()
+	}
+	if was.ID != p.id && was.ID != "" && !stale {
+		for _, id := range append([]string{was.ID}, was.Behind...) {
+			next.Behind = slice.AppendNew(next.Behind, id)
+		}
+		next.Behind = next.Behind[:min(len(next.Behind), maxBehind)]
+	}
+	next.Departed = p.edited != ""
+	return next, doubt, nil
+}
+
+// checkCommitted refuses a shallow clone even if the policy is unchanged, so that a job's first run shows the fault.
+func (p position) checkCommitted() error {
+	switch {
+	case p.Replace:
+	case p.shallow:
+		return refuseFile(p.File, errShallow, "run git fetch --unshallow, or check out with fetch-depth: 0")
+	case !p.Same:
+		return refuseFile(p.edited, errors.New("has changes that are not committed, so the next run from git would undo them"), "commit it")
+	}
+	return nil
+}
+
+// compare reports whether the checkout has the commit that was last applied, or one that has replaced it, and whether it has no later text.
+func (p position) compare(was target.Commit) (follows, unchanged bool) {
+	if was.ID == "" || was.ID == p.id || p.has(was.ID) {
+		return true, was.ID == p.id
+	}
+	if p.shallow {
+		return false, false
+	}
+	p.include = was.Include
+	commits, _ := p.bringing(p.ctx, was.Text, was.At) // without a history it does not follow
+	replaces := func(id string) bool { return !slices.Contains(was.Earlier, id) }
+	return slices.ContainsFunc(commits, replaces), p.textAt(p.ctx, "HEAD") == was.Text
+}
+
+func (p position) has(commit string) bool {
+	return p.precedes(commit, "HEAD") || p.shallow && slices.Contains(p.parents(), commit)
+}
+
+func (p position) precedes(a, b string) bool {
+	_, err := p.git("merge-base", "--is-ancestor", "--", a, b)
+	return err == nil
+}
+
+// parents works in a shallow clone too.
+func (p position) parents() (ids []string) {
+	object, _ := p.git("cat-file", "commit", p.id)
+	header, _, _ := strings.Cut(object, "\n\n")
+	for line := range strings.SplitSeq(header, "\n") {
+		if id, is := strings.CutPrefix(line, "parent "); is {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// isOlder tells a checkout from before a commit from one of another branch.
+func (p position) isOlder(was target.Commit) bool {
+	byDate := p.shallow && p.committedAt("HEAD") < was.At
+	return byDate || slices.Contains(was.Behind, p.id) || p.precedes(p.id, was.ID)
+}
+
+func (p position) undoes(older bool) bool {
+	if older && p.edited == "" {
+		return p.Undoes(nil)
+	}
+	return p.Undoes(p.has)
+}
+
+// describe returns the record of the checkout. If git fails, only the descendants of its commit will follow it.
+func (p position) describe() target.Commit {
+	record := target.Commit{ID: p.id, Text: p.textAt(p.ctx, "HEAD"), Include: p.include, At: p.committedAt(p.id), Behind: p.parents()}
+	commits, err := p.bringing(p.ctx, record.Text, record.At)
+	if err != nil {
+		return target.Commit{ID: p.id}
+	}
+	record.Earlier = slices.DeleteFunc(commits, func(other string) bool { return other == p.id })
 	return record
 }
 
 // committedAt returns the date of a commit in Unix seconds, or 0.
-func (s *Session) committedAt(folder, id string) int64 {
-	listed, _ := git(s.ctx, folder, nil, "rev-list", "-1", "--timestamp", id)
+func (p position) committedAt(id string) int64 {
+	listed, _ := p.git("rev-list", "-1", "--timestamp", id)
 	seconds, _, _ := strings.Cut(listed, " ")
 	at, _ := strconv.ParseInt(seconds, 10, 64)
 	return at
 }
 
-// checkFollows refuses a checkout that has neither the commit that was last applied, nor one that has replaced it.
-func (s *Session) checkFollows(c Checkout, policy tracked, was commit, now string) error {
-	file := c.File
-	policy.include = was.Include
-	unchanged := was.ID == now
-	if _, lacks := git(s.ctx, policy.folder, nil, "merge-base", "--is-ancestor", was.ID, "HEAD"); was.ID != "" && lacks != nil {
-		commits, _ := policy.bringing(s.ctx, was.Text, was.At) // without a history it is refused
-		replaces := func(id string) bool { return !slices.Contains(was.Earlier, id) }
-		if !slices.ContainsFunc(commits, replaces) {
-			return exit.Refused(fmt.Errorf("this checkout is out of date: %s was last applied from commit %.12s, which it lacks; nothing was changed",
-				show.Path(file), was.ID), "pull; if that commit was changed on its way here,"+replaceHint[1:])
-		}
-		unchanged = policy.textAt(s.ctx, "HEAD") == was.Text
+// Commit returns the commit of a policy from the state's header, where version 1.0 reads and writes it. The session may be nil.
+func (s *Session) Commit(policy string) (c target.Commit, known bool) {
+	if s != nil {
+		c, known = s.next.Commits[policy]
 	}
-	if was.Departed && (unchanged || c.Reverts != nil && c.Reverts()) {
-		return exit.Refused(fmt.Errorf("%s was replaced by --previous, --as-found or --replace, and has not changed since; nothing was changed",
-			show.Path(file)),
-			"commit the policy that should be in force"+replaceHint)
+	return c, known
+}
+
+// SetCommit changes it with the next save. The session may be nil.
+func (s *Session) SetCommit(policy string, c target.Commit) {
+	if s == nil || c.ID == "" && !c.Departed {
+		return
 	}
-	return nil
+	all := map[string]target.Commit{}
+	maps.Copy(all, s.next.Commits)
+	all[policy] = c
+	s.next.Commits = all
 }

@@ -12,13 +12,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
-// repository has the history of a policy, and a session that remembers what was applied from it.
+// repository has the history of a policy, and remembers what was applied from it.
 type repository struct {
-	*Session
+	record   target.Commit
+	strict   bool
 	folder   string
 	t        *testing.T
 	clock    int // seconds
@@ -28,7 +30,7 @@ type repository struct {
 }
 
 func newRepository(t *testing.T) *repository {
-	r := &repository{Session: &Session{ctx: t.Context()}, t: t, folder: t.TempDir()}
+	r := &repository{strict: true, t: t, folder: t.TempDir()}
 	r.git("init", "-q", "-b", "main")
 	return r
 }
@@ -42,7 +44,7 @@ func isolateGit(t *testing.T) {
 func (r *repository) git(args ...string) string {
 	r.clock++
 	r.t.Setenv("GIT_COMMITTER_DATE", fmt.Sprintf("%d +0000", 1_700_000_000+r.clock))
-	return must.Get(git(r.ctx, r.folder, nil, append([]string{"-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "maintenance.auto=false"},
+	return must.Get(git(r.t.Context(), r.folder, nil, append([]string{"-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "maintenance.auto=false"},
 		args...)...))
 }
 
@@ -53,11 +55,20 @@ func (r *repository) commit(name, text string) {
 	r.git("commit", "-qm", "change")
 }
 
+func (r *repository) follow(file, text string) error {
+	c := Checkout{File: file, Text: []byte(text), Same: text == r.applied, Strict: r.strict, Undoes: func(func(string) bool) bool { return true }}
+	next, _, err := c.Follow(r.t.Context(), r.record)
+	if err == nil {
+		r.record = next
+	}
+	return err
+}
+
 // apply returns "applied", "unchanged", "old" or "replaced".
 func (r *repository) apply() string {
 	file := filepath.Join(r.folder, "policy.yaml")
 	text := string(must.Get(os.ReadFile(file)))
-	switch err := r.Accept(Checkout{Policy: "shop", File: file, Text: []byte(text), Applied: []byte(r.applied)}); {
+	switch err := r.follow(file, text); {
 	case err == nil && text == r.applied:
 		return "unchanged"
 	case err == nil:
@@ -89,7 +100,7 @@ func (r *repository) play(steps string) (results []string) {
 		case step == "apply":
 			results = append(results, r.apply())
 		case step == "previous":
-			must.OK(r.Accept(Checkout{Policy: "shop", Text: []byte(r.previous), Applied: []byte(r.applied)}))
+			must.OK(r.follow("", r.previous))
 			r.applied, r.previous = r.previous, r.applied
 		default:
 			r.git(strings.Fields(step)...)
@@ -138,8 +149,9 @@ func TestAcceptNeverGoesBackOnMain(t *testing.T) {
 	if tier.Long {
 		histories = 100
 	}
-	for range histories {
+	for n := range 2 * histories {
 		r := newRepository(t)
+		r.strict = n%2 == 0
 		r.play("A, apply, tag v0")
 		texts, seen := []string{"A"}, 0
 		job := func(at int) {

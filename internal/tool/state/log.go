@@ -53,10 +53,18 @@ func commitOfFile(file string, text []byte) (commit string, edited bool) {
 
 // head returns the commit that a folder has checked out, or "". It starts git only inside a repository.
 func head(folder string) string {
+	if Root(folder) == "" {
+		return ""
+	}
+	return strings.TrimSpace(string(briefGit(folder, "rev-parse", "--verify", "--quiet", "HEAD")))
+}
+
+// Root returns the top of the git checkout that a folder is in, or "".
+func Root(folder string) string {
 	at, _ := filepath.Abs(folder)
 	for below := ""; at != below; at, below = filepath.Dir(at), at {
 		if _, err := os.Stat(filepath.Join(at, ".git")); err == nil {
-			return strings.TrimSpace(string(briefGit(folder, "rev-parse", "--verify", "--quiet", "HEAD")))
+			return at
 		}
 	}
 	return ""

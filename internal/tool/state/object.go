@@ -24,6 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
 )
 
@@ -45,14 +46,14 @@ type object struct {
 type header struct {
 	Schema string `json:"schema"`
 	// Secret proves that a recipient wrote the object, which age does not: anybody can encrypt to a public key. Its digest is the id.
-	Secret     []byte               `json:"secret"`
-	Former     [][]byte             `json:"former,omitempty"` // earlier secrets, so that a checkout with an earlier id can still revoke
-	Recipients []string             `json:"recipients"`
-	Holder     string               `json:"holder,omitempty"`  // describes the run that has the lease
-	Renewed    int64                `json:"renewed,omitempty"` // when it last saved, in Unix seconds by its clock
-	Lease      string               `json:"lease,omitempty"`   // the run that may have effects now
-	Commits    map[string]commit    `json:"commits,omitempty"` // by policy
-	Site       map[string]*siteFile `json:"site,omitempty"`    // by path, relative to the configuration's folder
+	Secret     []byte                   `json:"secret"`
+	Former     [][]byte                 `json:"former,omitempty"` // earlier secrets, so that a checkout with an earlier id can still revoke
+	Recipients []string                 `json:"recipients"`
+	Holder     string                   `json:"holder,omitempty"`  // describes the run that has the lease
+	Renewed    int64                    `json:"renewed,omitempty"` // when it last saved, in Unix seconds by its clock
+	Lease      string                   `json:"lease,omitempty"`   // the run that may have effects now
+	Commits    map[string]target.Commit `json:"commits,omitempty"` // by policy
+	Site       map[string]*siteFile     `json:"site,omitempty"`    // by path, relative to the configuration's folder
 }
 
 func digest(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }

@@ -56,9 +56,7 @@ func (s *Session) RestoreSite() error {
 
 // keptByHand reports whether a file is the main one, or is in git. An earlier version of it may be a deliberate revert.
 func (s *Session) keptByHand(name string) bool {
-	folder, base := locate(s.sitePath(name))
-	_, untracked := git(s.ctx, folder, nil, "ls-files", "--error-unmatch", "--", base)
-	return untracked == nil || s.sitePath(name) == s.Pointer.ConfPath()
+	return IsTracked(s.ctx, s.sitePath(name)) || s.sitePath(name) == s.Pointer.ConfPath()
 }
 
 // collectSite reads the files that apply's records name.

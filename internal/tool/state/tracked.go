@@ -47,6 +47,19 @@ func track(file string, text []byte) (t tracked) {
 	return t
 }
 
+// trackContract finds the files of a contract.
+func trackContract(folder string, texts map[string][]byte) tracked {
+	names := sorted.Keys(texts)
+	return tracked{folder: folder, name: names[0], include: sorted.Set(names, []string{"*.yaml", "profiles/*.yaml"}), texts: texts}
+}
+
+// IsTracked reports whether a file is in git.
+func IsTracked(ctx context.Context, file string) bool {
+	folder, name := locate(file)
+	_, untracked := git(ctx, folder, nil, "ls-files", "--error-unmatch", "--", name)
+	return untracked == nil
+}
+
 // commits runs git rev-list on the commits that have touched the policy. The patterns also find those that have deleted a file.
 func (t tracked) commits(ctx context.Context, options ...string) (string, error) {
 	args := slices.Concat([]string{"--no-literal-pathspecs", "rev-list"}, options, []string{"HEAD", "--", ":(literal)" + t.name})

@@ -113,6 +113,15 @@ func (w *Workspace) Known(ctx context.Context) string {
 	return ""
 }
 
+// RemembersOther returns the remembered URLs if a run has named others, or "".
+func (w *Workspace) RemembersOther(urls string) string {
+	known, _ := readConnection(w.record()) // Servers has reported the error
+	if urls == "" || known.URL == connect.Redacted(urls) {
+		return ""
+	}
+	return known.URL
+}
+
 // fromAll also arranges that the connection is remembered, if the user wants that or a shared state has none yet.
 func (w *Workspace) fromAll(ctx context.Context, ask Ask, use Connection) (_ Connection, err error) {
 	var known Connection

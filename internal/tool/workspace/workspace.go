@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -44,6 +45,7 @@ type Workspace struct {
 	RemembersFirst bool // the first connection is remembered without --remember, as on a shared state
 
 	named    bool
+	usual    string
 	access   state.Access
 	remember func() error // set by Servers, and called if the command succeeds
 	asked    bool         // the user has asked for that
@@ -55,7 +57,7 @@ func Local(dir string) *Workspace { return &Workspace{Dir: dir} }
 
 // Use calls run with the workspace, and saves what it has changed. On a shared state it calls run again if another run was faster.
 func Use(ctx context.Context, c Config, run func(context.Context, *Workspace) error) error {
-	w := Workspace{Dir: c.Dir, named: c.Named, notes: c.Notes, access: c.access()}
+	w := Workspace{Dir: c.Dir, named: c.Named, usual: c.Usual, notes: c.Notes, access: c.access()}
 	if c.Target != nil {
 		w.Target = *c.Target
 	}
@@ -123,11 +125,21 @@ func (c Config) checkMeantNew(t Target) error {
 			folders = append(folders, filepath.Dir(Absolute(path)))
 		}
 	}
-	if p := state.Near(c.Usual, folders...); p != nil && (!c.Named || os.Getenv(state.IdentityVariable) != "") {
-		return exit.Refused(fmt.Errorf("%s does not exist, but %s stands for a shared state", show.Path(c.Dir), show.Path(p.Path)),
-			"use that with --dir "+show.Arg(p.Path)+"; for a new plain directory, name it with --dir and unset "+state.IdentityVariable)
+	if c.Named && os.Getenv(state.IdentityVariable) == "" {
+		return nil
 	}
-	return nil
+	var near []string
+	if p := state.Near(c.Usual, folders...); p != nil {
+		near = []string{p.Path}
+	} else {
+		near = pointersNear(folders)
+	}
+	if len(near) == 0 {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("%s does not exist, but %s stands for a shared state", show.Path(c.Dir), show.Path(near[0])),
+		"use that with --dir "+strings.Join(slice.Map(near, show.Arg), ", or use --dir ")+"; for a new plain directory, name it with --dir and unset "+
+			state.IdentityVariable)
 }
 
 // standsAlone reports whether a command line leaves the state closed: it is about another target, or needs none.

@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/batch"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/secrets"
 )
 
@@ -58,7 +59,7 @@ func (r *batchRun) provisionSpace(l *batchLine, c *spacecmd.ProvisionSpaceCmd) {
 	req.Creds, req.Fit = r.Creds, r.fit()
 	if err == nil {
 		err = r.shared.Edit(func(env *space.Env) (*space.Space, error) { return space.Open(env, req, space.ToProvision) }, func(s *space.Space) error {
-			change, err := s.Provision()
+			change, err := jobs.Changer{PlanOnly: r.Plan, Replace: c.Replace}.Provisioning(r.app.Env(), s)
 			changed, err = r.carryOut(l, change, err)
 			return err
 		})

@@ -53,7 +53,8 @@ type record struct {
 	Logins   map[string]*login `json:"logins"`   // keyed by user name
 	Ended    []*login          `json:"ended"`    // revoked logins whose secret files still have to be removed
 
-	Stale map[string]staleLeaf `json:"stale"` // keyed by public key or user name
+	Spent map[string][]*login  `json:"spent,omitempty"` // revoked logins that some folder still has, by user
+	Stale map[string]staleLeaf `json:"stale"`           // keyed by public key or user name
 
 	Leaving []login `json:"leaving,omitempty"` // logins that this revision revokes; kept only until the sections are written
 	Reached bool    `json:"reached,omitempty"` // a server has answered in some run
@@ -123,7 +124,8 @@ func (rec *record) valid() bool {
 			return false
 		}
 	}
-	return len(rec.Seed) == seedBytes && rec.Logins != nil && rec.Stale != nil && !slices.Contains(rec.Ended, nil)
+	revoked := slices.Concat(append(sorted.Values(rec.Spent), rec.Ended)...)
+	return len(rec.Seed) == seedBytes && rec.Logins != nil && rec.Stale != nil && !slices.Contains(revoked, nil)
 }
 
 // setAccounts replaces Accounts. It keeps the names that go, for an undo, and because the run may end before it has stored its policy.
@@ -224,7 +226,7 @@ func (r *planner) checkSameSite() error {
 }
 
 func (r *rollout) writeRecord() error {
-	if err := r.state.Write(r.Request, ".gitignore", []byte(recordFile+"\n.*.tmp\n")); err != nil {
+	if err := r.state.Write(r.Request, ".gitignore", []byte(recordFile+"\n"+target.DeploymentFile+"\n.*.tmp\n")); err != nil {
 		return err
 	}
 	return r.state.WriteJSON(r.Request, recordFile, r.rec)

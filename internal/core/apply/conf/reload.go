@@ -54,6 +54,9 @@ func (r *rollout) reload() error {
 		r.await(r.Timeout, func() bool { return r.serverThat(func(s server) bool { return s.holds }) != "" })
 	}
 	if lacking := r.lacking(); len(lacking) > 0 {
+		if stranger := r.stranger(); stranger != "" {
+			fmt.Fprintf(r.Notes, "cotalctl: warning: %s has none of this policy's logins, so it may belong to another deployment\n", stranger)
+		}
 		fmt.Fprintf(r.Notes, "waiting up to %s for %s to load the new configuration; run there: %s\n", r.Wait,
 			textfmt.Count(len(lacking), "server"), reloadCommand)
 		r.await(r.Wait, func() bool { return len(r.lacking()) == 0 })
@@ -124,7 +127,7 @@ func (r *rollout) Conclude() error {
 	if err := cmp.Or(r.checkServers(), r.rememberServers()); err != nil {
 		return err
 	}
-	return cmp.Or(r.settleSessions(), r.stores.Conclude(), r.proveCallout())
+	return cmp.Or(r.settleSessions(), r.stores.Conclude(), r.proveCallout(), r.checkStranded())
 }
 
 // checkServers adds the servers that have loaded the policy to the plan, and fails if any has not.
@@ -147,6 +150,10 @@ func (r *rollout) checkServers() error {
 		what = fmt.Sprintf("applied on %d of %s, not on %s", len(r.plan.Servers),
 			textfmt.Count(max(len(r.servers), r.Servers), "server"), strings.Join(lacking, ", "))
 		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
+		if stranger := r.stranger(); stranger != "" {
+			hint = "check --server and --conf: " + stranger + " has none of this policy's logins, so it may belong to another deployment; " +
+				"only if it is a server of this one, " + hint
+		}
 		if i := slices.IndexFunc(r.servers, func(s server) bool { return !s.admits && s.id != r.home && s.id != "" }); i >= 0 {
 			hint += "; if it is a leaf node with logins of its own, run " + r.roll().Exempts(r.servers[i].name)
 		}
@@ -164,6 +171,14 @@ func (r *rollout) checkServers() error {
 	}
 	r.plan.Warn(apply.Unmet, apply.KindPolicy, r.Policy.Name, what)
 	return exit.Refused(errors.New(what), hint)
+}
+
+// stranger returns the URL of a server that the user has named, and that lacks even the login which earlier runs have used, or "".
+func (r *rollout) stranger() string {
+	if r.old == nil || r.Server == "" {
+		return ""
+	}
+	return r.serverThat(func(s server) bool { return !s.admits && s.err == nil && slices.Contains(r.urls(), s.url) })
 }
 
 // explainMissed adds what only this target knows to the refusal for servers that were not found.

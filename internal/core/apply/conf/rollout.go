@@ -47,7 +47,8 @@ type rollout struct {
 	accounts map[string]string  // the configuration's name for each account of the policy
 	old      *contract.Contract // the policy as last applied, or nil
 	rec      *record
-	drifted  bool // the sections differ from what apply last wrote
+	stranded []string // users whose file has a revoked login
+	drifted  bool     // the sections differ from what apply last wrote
 
 	change *change // nil if the configuration needs no edit
 

@@ -108,8 +108,9 @@ func (r *planner) planFiles() error {
 			}
 		}
 		text, err := target.ReadFile(r.Out.Path(l.file()))
+		earlier := slices.Concat(l.Former, r.rec.Spent[l.User])
 		wrote := func(e *login) bool { return e.User == l.User && e.matchesSecret(text) }
-		if !errors.Is(err, fs.ErrNotExist) && !wrote(l) && !slices.ContainsFunc(r.rec.Ended, wrote) && !slices.ContainsFunc(l.Former, wrote) {
+		if !errors.Is(err, fs.ErrNotExist) && !wrote(l) && !slices.ContainsFunc(r.rec.Ended, wrote) && !slices.ContainsFunc(earlier, wrote) {
 			r.items = append(r.items, r.Out.Occupied(l.User))
 		} else if l.Since <= r.rec.Revision && slices.Contains(sorted.Values(r.plan.Logins.Renamed), l.profile()) {
 			r.say(apply.Add, apply.Change, l.User, "keeps its secret, and gets a copy of the file under the new name")
@@ -155,13 +156,14 @@ func (r *rollout) deliver() error {
 
 // removeEnded removes the files that still hold the secret of a revoked login. It keeps a file whose key the user now lists as its own.
 func (r *rollout) removeEnded() error {
-	var waiting []*login
+	var waiting, spent []*login
 	for _, l := range r.rec.Ended {
 		path, next := r.Out.Path(l.file()), r.rec.Logins[l.User]
 		if next != nil && next.Secret != "" {
 			waiting = append(waiting, l)
 			continue
 		}
+		spent = append(spent, l)
 		if text, err := target.ReadFile(path); err != nil || !l.matchesSecret(text) || r.outside[l.ID].Node != nil ||
 			next != nil && (next.Kind == ownKey || next.Kind == adopted) && next.ID == l.ID {
 			continue
@@ -171,6 +173,7 @@ func (r *rollout) removeEnded() error {
 		}
 	}
 	r.rec.Ended = waiting
+	r.keepSpent(spent)
 	return nil
 }
 

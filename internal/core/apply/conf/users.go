@@ -177,6 +177,7 @@ func (r *planner) planUser(u contract.User, l *login) error {
 		if r.Checking {
 			return nil
 		}
+		r.planCatchUp(l)
 		return r.planExpiry(l)
 	}
 	r.end(l)
@@ -216,8 +217,7 @@ func (r *planner) planExpiry(l *login) error {
 	case l.Old.Ends == 0: // the record was lost
 		r.say(apply.Look, apply.Change, l.User, "the key from before its renewal gets a new expiry date")
 	case r.now > l.Old.Ends:
-		l.Old = nil
-		r.say(apply.Remove, apply.Change, l.User, "the key from before its renewal is removed")
+		r.planRetirement(l)
 	default:
 		r.say(apply.Look, apply.Note, l.User, "was renewed: hand out the new file; the first run after "+date(l.Old.Ends)+" removes the old key")
 	}

@@ -2,6 +2,7 @@ package nsc
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -100,7 +101,10 @@ func (r *rollout) findServers(urls []string, login []nats.Option) error {
 
 func (r *rollout) link(url string, login []nats.Option) (*accounts.Link, error) {
 	nc, err := connect.To(r.Req.Context, url, r.options(login)...)
-	if err != nil {
+	if errors.Is(err, nats.ErrAuthorization) && r.Req.Creds == "" {
+		return nil, exit.Failed(errors.Unwrap(connect.Explained("server "+connect.Redacted(url), err)),
+			"check --server and --nsc: the server belongs to another deployment than operator "+r.operator.Name+", or lacks a key of its system account")
+	} else if err != nil {
 		return nil, connect.Explained("server "+connect.Redacted(url), err)
 	}
 	if err := connect.CheckVersion(nc.ConnectedServerVersion(), r.Req.Policy.Broker.Floor); err != nil {

@@ -27,6 +27,8 @@ type part struct {
 	Exports jwt.Exports      `json:"exports"`
 	Imports jwt.Imports      `json:"imports"`
 
+	Revision revision `json:"revision,omitzero"` // zero leaves the tag as it is
+
 	// Only for the part of an auth callout.
 	plain   []string           // signing keys without a scope
 	callout *jwt.AccountClaims // set for the callout's own account: its authorization, and its limits on leaf nodes and bearer tokens
@@ -71,9 +73,14 @@ func (p *part) differences(a, b version) ([]string, error) {
 	if a.token == b.token {
 		return nil, nil
 	}
-	from, _, errA := p.outside(a)
-	to, _, errB := p.outside(b)
-	return from.Diff(to), errors.Join(errA, errB)
+	from, fromBody, errA := p.outside(a)
+	to, toBody, errB := p.outside(b)
+	if err := errors.Join(errA, errB); err != nil {
+		return nil, err
+	}
+	replaceTags(fromBody, revisionTag)
+	replaceTags(toBody, revisionTag)
+	return from.Diff(to), nil
 }
 
 // signInto puts the part into an account, and signs the result with a date later than last.
@@ -86,6 +93,9 @@ func (p *part) signInto(base version, key nkeys.KeyPair, now time.Time, last int
 	extend(body, "signing_keys", p.plain)
 	if p.callout != nil {
 		body["authorization"] = p.callout.Authorization
+	}
+	if rev := p.Revision; rev.Number > 0 {
+		replaceTags(body, p.tagPrefix(), fmt.Sprintf("%s%d-%s", p.tagPrefix(), rev.Number, rev.Policy))
 	}
 	extend(body, "exports", p.Exports)
 	extend(body, "imports", p.Imports)

@@ -29,6 +29,7 @@ type record struct {
 	Unfinished bool                `json:"unfinished"`
 	Servers    census.Memory       `json:"servers,omitzero"`
 	FormerTags map[string][]string `json:"former_tags,omitempty"` // see [jwtplan.Planner]
+	Revision   revision            `json:"revision,omitzero"`
 	keydir.Roster
 }
 

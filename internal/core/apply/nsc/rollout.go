@@ -85,8 +85,8 @@ func (t Target) newRollout(req target.Request) (_ target.Rollout, err error) {
 		r.Planner = jwtplan.New(req, plan, contract.WithReturned(old, takenOver))
 		return nil
 	}
-	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.planRenames, r.connect, r.planKeys, r.repairRoster, r.planAdoptions, r.planUsers,
-		r.planAccounts, r.planNeighbors, r.planStores, r.assessUnseen, r.planRecord, r.listOutsiders, r.nameTarget); err != nil {
+	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.planRenames, r.connect, r.planRevision, r.planKeys, r.repairRoster,
+		r.planAdoptions, r.planUsers, r.planAccounts, r.planNeighbors, r.planStores, r.assessUnseen, r.planRecord, r.listOutsiders, r.nameTarget); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -182,6 +182,7 @@ func (r *rollout) begin() error {
 		delete(r.rec.Filed, o.Name)
 	}
 	r.rec.Unfinished = true
+	r.recordRevision()
 	r.rec.FormerTags = r.RememberTags()
 	if err := r.state.Begin(r.Req); err != nil {
 		return err

@@ -58,6 +58,8 @@ type Request struct {
 	Returning bool     // true for --previous
 	Adopt     []string // streams and consumers to take over, see Adopted
 	Out       Out
+	Folders   []Out    // those on this machine that earlier runs have delivered to
+	Replace   bool     // the run may undo a newer one
 	Renew     []string // users, or profiles, whose credentials are replaced
 	Force     bool     // also renew users revoked by hand when Renew names their profile, and recreate lost records
 	ForceOnly []string // see [apply.Consent]

@@ -117,7 +117,7 @@ func (l Login) Dial(ctx context.Context, ct *contract.Contract) (*nats.Conn, err
 	}
 	err = connect.NotConnected("server "+connect.Redacted(servers.URLs), err, line+len(ClientName), cmp.Or(ct, &contract.Contract{}).Broker.Margin)
 	if d, _ := space.OpenIfMade(l.Dir); l.OfDirectory() {
-		err = space.LostKey(d, err)
+		err = space.LostKey(d, servers.URLs, err)
 	}
 	return nil, err
 }

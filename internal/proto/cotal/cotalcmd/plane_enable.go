@@ -40,7 +40,7 @@ func (c *planeEnableCmd) Run(a *app.App) error {
 		}
 		fmt.Fprintf(a.Stdout, "space %s: only its plane issues credentials to principals\n", s.Name)
 	}
-	Plane{}.WarnOfSystemCreds(a, c.Spaces[0], c.Dir, c.Dir)
+	Plane{}.WarnOfSystemCreds(a, c.Spaces[0], true, c.Dir)
 	a.Next("unless it runs already, start cotalctl plane serve --all%s", a.Repeat("dir"))
 	return nil
 }

@@ -95,10 +95,10 @@ func (p planeLedger) Revoke(ctx context.Context, name string, refs []login.Ref) 
 	return out.Principal, rows, err
 }
 
-// WarnOfSystemCreds warns if the space has a plane in the directory from, but dir lacks the system credentials that a plane needs. A directory
+// WarnOfSystemCreds warns if the space has a plane, but dir lacks the system credentials that a plane needs. A directory
 // has only the system credentials of the contract that it was made for, and those made for a policy are not enough.
-func (Plane) WarnOfSystemCreds(a *app.App, name, from, dir string) {
-	if record, _ := space.Recorded(from, name); record.Plane && !evictord.HasCreds(dir) {
+func (Plane) WarnOfSystemCreds(a *app.App, name string, hasPlane bool, dir string) {
+	if hasPlane && !evictord.HasCreds(dir) {
 		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: %s lacks the system credentials of a plane; with the space there, run "+
 			"cotalctl rotate system --space %s --dir %s", show.Path(dir), name, show.Arg(dir)))
 	}

@@ -16,11 +16,10 @@ import (
 func TestRunMeetsItsDeployment(t *testing.T) { rightDeployment.Run(t, changePaths) }
 
 var rightDeployment = changeSuite{Name: "6 right deployment", Checks: []changeCheck{
-	{Name: "older commit", Run: olderCommit, Gaps: guarantee.On("^a withdrawn grant is back", onContract, onDir, onConf, onNsc)},
-	{Name: "outdated copy", Run: outdatedCopy, NotApplicable: guarantee.On("its records exist once, beside the server's file", onConf),
-		Gaps: guarantee.On("^a withdrawn grant is back", onContract, onNsc)},
-	{Name: "forgotten target", Run: forgottenTarget, Gaps: guarantee.On("^exit 0", onContract, onDir, onState)},
-	{Name: "forgotten --out", Run: forgottenOut, NotApplicable: listsNoUsers, Gaps: guarantee.On("^exit 0", onConf)},
+	{Name: "older commit", Run: olderCommit},
+	{Name: "outdated copy", Run: outdatedCopy, NotApplicable: guarantee.On("its records exist once, beside the server's file", onConf)},
+	{Name: "forgotten target", Run: forgottenTarget},
+	{Name: "forgotten --out", Run: forgottenOut, NotApplicable: listsNoUsers},
 	{Name: "other environment", Run: otherEnvironment, NotApplicable: guarantee.On("a contract has no environments", onContract)},
 	{Name: "other servers", Run: otherServers},
 	{Name: "revoked by hand", Run: revokedByHand},

@@ -1,0 +1,139 @@
+package keydir
+
+import (
+	"bytes"
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+)
+
+// originFile is an empty file of a space. A backup has its [files.Stamp] under the same name, and so knows its directory from a copy of it.
+const originFile = "origin.lock"
+
+// Stamp notes in a bundle which directory it comes from.
+func Stamp(d *Dir, space string, b *Bundle) error {
+	path := d.join(filepath.Join("spaces", space, originFile))
+	if files.Stamp(path) == "" {
+		if err := files.Replace(path, nil); err != nil {
+			return err
+		}
+	}
+	b.Files[originFile] = []byte(files.Stamp(path))
+	return nil
+}
+
+// Lineage says how the version of a space in a directory relates to that in a backup.
+type Lineage struct {
+	Own *Bundle // the directory's
+
+	Ahead, Behind bool // the directory has a revision of an account that the backup lacks, and the reverse
+	Lacks         bool // the backup has a credential or a revocation that the directory lacks
+	Copy          bool // another directory has made the backup
+}
+
+// Compare returns the lineage of a space that the directory has.
+func Compare(d *Dir, space string, b *Bundle, now time.Time) (l Lineage, err error) {
+	if l.Own, err = d.bundle(space); err != nil {
+		return l, err
+	}
+	l.Ahead = l.Own.hasRevisionBeyond(b)
+	l.Behind = b.hasRevisionBeyond(l.Own)
+	stamp := string(b.Files[originFile])
+	l.Copy = stamp != "" && stamp != files.Stamp(d.join(filepath.Join("spaces", space, originFile)))
+	known := latestOf(l.Own.Credentials(now))
+	l.Lacks = slices.ContainsFunc(b.Credentials(now), func(i Issued) bool { return !known.covers(i) })
+	for id, token := range b.Accounts {
+		l.Lacks = l.Lacks || newest(token) > newest(l.Own.Accounts[id])
+	}
+	return l, nil
+}
+
+func (b *Bundle) stateOf(id string) (state mergeState) {
+	_ = json.Unmarshal(b.Files[filepath.Base(mergedRel("", id))], &state) // without it, no earlier revision is known
+	return state
+}
+
+// hasRevisionBeyond reports whether b has an account, or a revision of one, that other has never had.
+func (b *Bundle) hasRevisionBeyond(other *Bundle) bool {
+	for id, token := range b.Accounts {
+		tag := revisionOf(token)
+		had := append(other.stateOf(id).Revisions, revisionOf(other.Accounts[id]))
+		forgotten := revisionNumber(tag) < revisionNumber(had[0])
+		if other.Accounts[id] == "" || !slices.Contains(had, tag) && !forgotten {
+			return true
+		}
+	}
+	return false
+}
+
+// Credentials returns the records of unexpired credentials, as far as they can be read.
+func (b *Bundle) Credentials(now time.Time) (all []Issued) {
+	var roster Roster
+	if json.Unmarshal(b.Files[rosterFile], &roster) == nil && roster.complete() {
+		all = roster.Records()
+	}
+	for _, text := range sorted.Values(b.Issued) {
+		var i Issued
+		if json.Unmarshal(text, &i) == nil {
+			all = append(all, i)
+		}
+	}
+	return slices.DeleteFunc(all, func(i Issued) bool { return i.Expires < now.Unix() })
+}
+
+// Signers returns the signing keys that the accounts trust.
+func (b *Bundle) Signers() map[string]bool {
+	keys := map[string]bool{}
+	for _, token := range b.Accounts {
+		if c, err := jwt.DecodeAccountClaims(token); err == nil { // Check reports the error
+			for key := range c.SigningKeys {
+				keys[key] = true
+			}
+		}
+	}
+	return keys
+}
+
+// Revives returns a signing key of its own that b trusts although other has removed it, or "".
+func (b *Bundle) Revives(other *Bundle) string {
+	trusted := b.Signers()
+	for _, id := range sorted.Keys(b.Accounts) {
+		foreign := b.stateOf(id).Others
+		for _, removed := range other.stateOf(id).Removed {
+			if key := strings.TrimPrefix(removed, signingKeys+"."); trusted[key] && !slices.Contains(foreign, removed) {
+				return key
+			}
+		}
+	}
+	return ""
+}
+
+// SameText reports whether two bundles have the same policy, or the same version of a contract.
+func (b *Bundle) SameText(other *Bundle) bool {
+	same := func(name string) bool { return bytes.Equal(b.Files[name], other.Files[name]) }
+	return same(filepath.Base(PolicyFile(""))) && same(contractsFile)
+}
+
+// latest has the time of the latest credential of each user and signing key.
+type latest map[[2]string]int64
+
+func latestOf(records []Issued) latest {
+	l := latest{}
+	for _, i := range records {
+		key := [2]string{i.User, i.Issuer}
+		l[key] = max(l[key], i.IssuedAt)
+	}
+	return l
+}
+
+func (l latest) covers(i Issued) bool {
+	at, known := l[[2]string{i.User, i.Issuer}]
+	return known && at >= i.IssuedAt
+}

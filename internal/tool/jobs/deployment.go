@@ -1,0 +1,204 @@
+package jobs
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
+)
+
+// deployment adds the record of a [target.Deployment], and its check, to the runs of any target.
+type deployment struct {
+	target.Target
+	job     *Apply
+	records target.State
+	folders []target.Folder // those that this run delivers to
+
+	// The results of admit.
+	was     target.Deployment
+	applied []byte
+	next    target.Deployment
+	warning string
+	back    map[string]string // the undone changes that the run brings back
+}
+
+// admit refuses a run that would undo a newer one. It is called before a server is asked, and again under the target's lock.
+func (d *deployment) admit(req target.Request) error {
+	was, errRecord := d.records.Deployment()
+	applied, errText := d.records.AppliedText()
+	if err := cmp.Or(errRecord, errText); err != nil {
+		return err
+	}
+	if d.back != nil && reflect.DeepEqual(was, d.was) && bytes.Equal(applied, d.applied) {
+		return nil
+	}
+	d.was = was
+	d.applied = applied
+	d.next = was
+	d.next.Folders = withFolders(was.Folders, d.folders)
+	d.back = map[string]string{}
+
+	v := newVersions(d.records, req.Policy)
+	c := d.checkout(req, v)
+	var err error
+	d.next.Commit, d.warning, err = c.Follow(req.Context, d.lastCommit())
+	if !c.Same {
+		d.noteUndone(v, req.Kept != "")
+	}
+	return unlessPlanned(err, d.job.Plan, req.Notes)
+}
+
+// unlessPlanned turns a refusal into a note if the run only shows its plan, as for a pull request.
+func unlessPlanned(err error, planned bool, notes io.Writer) error {
+	if err == nil || !planned {
+		return err
+	}
+	fmt.Fprintf(notes, "cotalctl: note: without --plan this run is refused: %s\n", err)
+	return nil
+}
+
+func (d *deployment) checkout(req target.Request, v versions) state.Checkout {
+	c := state.Checkout{Text: req.Text, Replace: req.Replace, Strict: d.job.Work.State != nil, Undoes: v.undoes}
+	c.Same = bytes.Equal(policyfiles.Plain(req.Text), policyfiles.Plain(d.applied))
+	c.Reverts = func() bool { return contract.EnvironmentOf(req.Policy) != "" && d.records.Reverts(req.Policy) }
+	if d.job.InFile {
+		c.File = d.job.File
+	}
+	return c
+}
+
+// lastCommit also finds what version 1.0 has noted: in the header of a shared state, and otherwise only in the log.
+func (d *deployment) lastCommit() (c target.Commit) {
+	shared := d.job.Work.State
+	if inHeader, known := shared.Commit(d.records.Policy); known {
+		return inHeader
+	}
+	if shared != nil || d.was.Schema != "" {
+		return d.was.Commit
+	}
+	for _, e := range loggedCommits(d.records) {
+		if c.ID = cmp.Or(c.ID, e.Commit); c.ID != e.Commit {
+			c.Behind = append(c.Behind, e.Commit)
+		}
+	}
+	return c
+}
+
+// noteUndone finds the undone changes that the run brings back, and adds those that it undoes itself.
+func (d *deployment) noteUndone(v versions, goesBack bool) {
+	for _, digest := range d.was.Undone {
+		if line := v.changes()[digest]; line != "" {
+			d.back[digest] = line
+		}
+	}
+	if len(d.back) > 0 {
+		d.warning = "brings back what --previous or --as-found has undone: " + apply.Names(sorted.Set(sorted.Values(d.back)))
+	}
+	if goesBack {
+		d.next.Undone = sorted.Set(d.was.Undone, sorted.Keys(changesOf(v.next, v.applied())))
+	}
+}
+
+// Plan implements target.Target. The record is written before the first change, so that an older job cannot undo half a run.
+func (d *deployment) Plan(req target.Request) (target.Rollout, error) {
+	begins := req.Begins
+	req.Begins = func() error { return target.InTurn(begins, d.write) }
+	inner, err := d.Target.Plan(req)
+	if err != nil {
+		return nil, err
+	}
+	if !req.Interim { // its text is not that of the checkout
+		err = d.admit(req)
+	}
+	if err != nil {
+		inner.Close()
+		return nil, err
+	}
+	if plan := inner.Plan(); d.warning != "" && !req.Interim && plan.Pending() {
+		plan.Warn(apply.Note, apply.KindPolicy, plan.Policy, d.warning)
+	}
+	return recorded{inner, d, req}, nil
+}
+
+func (d *deployment) write() error {
+	d.job.Work.State.SetCommit(d.records.Policy, d.next.Commit)
+	return d.records.WriteDeployment(d.next)
+}
+
+// recorded is a rollout that ends by writing the record.
+type recorded struct {
+	target.Rollout
+	of  *deployment
+	req target.Request
+}
+
+// Conclude implements target.Rollout. A run without changes counts too: after a revert, the commit before it is old.
+func (r recorded) Conclude() error {
+	d := r.of
+	err := r.Rollout.Conclude()
+	if d.job.Plan || r.Plan().OnlyRead {
+		return err
+	}
+	d.noteOtherFolders(r.Plan())
+	if r.req.Interim || r.wouldLoop() {
+		return err
+	}
+	d.next.Undone = slice.Filter(d.next.Undone, func(digest string) bool { return d.back[digest] == "" })
+	if unwritten := d.write(); unwritten != nil {
+		fmt.Fprintf(r.req.Notes, "cotalctl: warning: the commit and the folder of this run are not remembered: %s\n", show.Name(unwritten.Error()))
+	}
+	return err
+}
+
+// wouldLoop reports whether a run without changes would change a record that is in git. A job that commits it would start itself again.
+func (r recorded) wouldLoop() bool {
+	d := r.of
+	onlyLater := d.next.Commit.ID != d.was.Commit.ID && d.next.Commit.Text == d.was.Commit.Text
+	return onlyLater && !r.Plan().Applied && state.IsTracked(r.req.Context, d.records.Path(target.DeploymentFile))
+}
+
+// Provisioning plans provision space, with the same record and check as for a policy.
+func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, error) {
+	from := s.Source()
+	if from == nil {
+		return s.Provision()
+	}
+	record, err := from.Records.Deployment()
+	if err != nil {
+		return nil, err
+	}
+	checkout := state.Checkout{File: from.Path, Text: from.Policy, Texts: from.Texts, Same: from.InForce, Replace: c.Replace}
+	checkout.Undoes = func(func(string) bool) bool { return true }
+	var doubt string
+	record.Commit, doubt, err = checkout.Follow(env.Context, record.Commit)
+	if err != nil && CodeOf(err) == exit.CodeFindings {
+		err = exit.Refused(errors.Unwrap(err), "pull; if you mean to go back, or that commit was changed on its way here, run provision space with --replace")
+	}
+	if err := unlessPlanned(err, c.PlanOnly, env.Notes); err != nil {
+		return nil, err
+	}
+	change, err := s.Provision()
+	if err != nil || record.Commit.ID == "" {
+		return change, err
+	}
+	if doubt != "" {
+		change.Assessed.Warn(apply.Note, apply.KindContract, from.Name, doubt)
+	}
+	provision := change.Apply
+	write := func() error { return from.Records.WriteDeployment(record) }
+	change.Apply = func() error { return target.InTurn(write, provision) }
+	return change, nil
+}

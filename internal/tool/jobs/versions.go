@@ -1,0 +1,83 @@
+package jobs
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// versions compares a policy with those that a target has had. It loads none until it is asked.
+type versions struct {
+	records target.State
+	next    *contract.Contract
+	applied func() *contract.Contract // nil if there is none
+	changes func() map[string]string  // from applied to next
+}
+
+func newVersions(records target.State, next *contract.Contract) versions {
+	v := versions{records: records, next: next}
+	v.applied = sync.OnceValue(func() *contract.Contract {
+		applied, _ := records.Applied() // the plan reports the error
+		return applied
+	})
+	v.changes = sync.OnceValue(func() map[string]string { return changesOf(v.applied(), next) })
+	return v
+}
+
+// changesOf returns the lines in which two policies differ, by their digests. There are none if either is nil.
+func changesOf(from, to *contract.Contract) map[string]string {
+	if from == nil || to == nil {
+		return nil
+	}
+	lines := map[string]string{}
+	for _, item := range append(apply.Diff(from, to), apply.UserDiff(from, to)...) {
+		line := strings.TrimSpace(item.Mark + " " + item.Kind + " " + item.Name + " " + item.Text)
+		lines[fmt.Sprintf("%.8x", sha256.Sum256([]byte(line)))] = line
+	}
+	return lines
+}
+
+// undoes implements [state.Checkout.Undoes]: the run has a change in common with going back to the last version that the checkout knows.
+func (v versions) undoes(has func(commit string) bool) bool {
+	if has == nil {
+		return len(v.changes()) > 0
+	}
+	back := changesOf(v.applied(), v.lastKnown(has))
+	if back == nil {
+		return len(v.changes()) > 0
+	}
+	return slices.ContainsFunc(sorted.Keys(back), func(digest string) bool { return v.changes()[digest] != "" })
+}
+
+// lastKnown returns the last policy that was applied from one of a checkout's commits, or nil.
+func (v versions) lastKnown(has func(commit string) bool) *contract.Contract {
+	for _, e := range loggedCommits(v.records) {
+		if has(e.Commit) {
+			policy, _ := matrix.ParsePolicy(keydir.LogFile, []byte(e.Policy))
+			return policy
+		}
+	}
+	return nil
+}
+
+// loggedCommits returns the last runs that have changed the policy from a commit, the newest first.
+func loggedCommits(records target.State) []*changelog.Entry {
+	const most = 32                            // git is asked about each
+	log, _ := changelog.Read(records.Path("")) // it has what could be read
+	runs := slice.Filter(log.Entries, func(e *changelog.Entry) bool {
+		return e.Event == changelog.Apply && e.Commit != "" && e.Replaces != changelog.Digest(e.Policy)
+	})
+	slices.Reverse(runs)
+	return runs[:min(len(runs), most)]
+}

@@ -1,0 +1,231 @@
+package workspace
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/tool/state"
+)
+
+// Place is a deployment, as the flags name it.
+type Place struct {
+	Target
+	Dir         string `json:",omitempty"` // a space directory, or the file of a shared state
+	Environment string `json:",omitempty"`
+}
+
+// Flags returns those flags, each after a space.
+func (p Place) Flags() string {
+	if p.Dir != "" {
+		return " --dir " + show.Arg(p.Dir)
+	}
+	return p.Target.Flags()
+}
+
+// holds reports whether the place has a policy or space, and reads its environment. A shared state stays closed, and is believed.
+func (p *Place) holds(name string) bool {
+	if pointer, _ := state.ReadPointer(p.Dir); pointer != nil {
+		return true
+	}
+	home, err := (&Workspace{Dir: p.Dir, Target: p.Target}).Home()
+	if err != nil || p.Flags() == "" {
+		return false
+	}
+	records := target.State{Home: home, Policy: name}
+	for _, file := range []string{"policy.yaml", "space.yaml"} {
+		if _, err := os.Stat(records.Path(file)); err == nil {
+			p.Environment = records.Environment()
+			return true
+		}
+	}
+	return false
+}
+
+// Deployments finds those of a policy or space: what this user has applied from one of the folders, what lies up to two levels below
+// them, and the store that nsc uses.
+func Deployments(name string, folders ...string) (found []Place) {
+	var places []Place
+	for _, folder := range folders {
+		places = append(places, traces(name, folder)...)
+	}
+	near := withSubfolders(folders)
+	for _, folder := range near {
+		if !strings.HasSuffix(folder, ".uploaded") {
+			places = append(places, Place{Dir: Absolute(folder)})
+		}
+	}
+	for _, p := range places {
+		if p.holds(name) {
+			found = slice.AppendNew(found, p)
+		}
+	}
+	if other := (Place{Target: Target{}.AppliedTo(name, near...)}); !other.isDir() {
+		other.holds(name)
+		found = append(found, other)
+	}
+	return found
+}
+
+// mostEntries bounds a search, because the command may run in a home directory.
+const mostEntries = 1000
+
+func withSubfolders(folders []string) []string {
+	isFolder := func(e fs.DirEntry) bool { return e.IsDir() && e.Name()[0] != '.' }
+	below := entriesOf(folders, isFolder)
+	return slices.Concat(folders, below, entriesOf(below, isFolder))
+}
+
+func entriesOf(folders []string, wanted func(fs.DirEntry) bool) (found []string) {
+	for _, folder := range sorted.Set(folders) {
+		entries, _ := os.ReadDir(folder)
+		for _, e := range entries {
+			if len(found) < mostEntries && wanted(e) {
+				found = append(found, filepath.Join(folder, e.Name()))
+			}
+		}
+	}
+	return found
+}
+
+// withParents adds the folders above those, up to the top of their git checkout.
+func withParents(folders ...string) (all []string) {
+	for _, folder := range slice.Map(folders, Absolute) {
+		top := cmp.Or(state.Root(folder), folder)
+		for ; folder != top; folder = filepath.Dir(folder) {
+			all = slice.AppendNew(all, folder)
+		}
+		all = slice.AppendNew(all, top)
+	}
+	return all
+}
+
+// pointersNear returns the files of shared states, whatever their names, in and around some folders of a checkout.
+func pointersNear(folders []string) []string {
+	const largest = 4 << 10
+	isSmall := func(e fs.DirEntry) bool {
+		info, err := e.Info()
+		return err == nil && info.Mode().IsRegular() && info.Size() < largest
+	}
+	inGit := slice.Filter(folders, func(folder string) bool { return state.Root(folder) != "" })
+	paths := sorted.Set(entriesOf(withParents(folders...), isSmall), entriesOf(withSubfolders(inGit), isSmall))
+	return slice.Filter(paths, func(path string) bool {
+		p, _ := state.ReadPointer(path) // most are other files
+		return p != nil
+	})
+}
+
+// Start is a run that may start a deployment.
+type Start struct {
+	Kind, Name  string // such as policy and shop
+	Environment string
+	File        string // of a policy, or ""
+	// Instead returns the command that goes to a known deployment with these flags.
+	Instead func(flags string) string
+}
+
+// CheckFirst names a known deployment if the run starts a second one. It refuses that unless the user has chosen the target.
+func (w *Workspace) CheckFirst(s Start) error {
+	here := Place{Dir: w.Dir, Target: w.Target}
+	if here.holds(s.Name) {
+		return nil
+	}
+	known := Deployments(s.Name, filepath.Dir(s.File), ".")
+	for _, folder := range withParents(filepath.Dir(s.File)) { // the run may be in the wrong working directory
+		if p := (Place{Dir: filepath.Join(folder, w.usual)}); s.File != "" && p.Dir != w.place().Dir && p.holds(s.Name) {
+			known = append(known, p)
+		}
+	}
+	chosen := w.named || w.State != nil || !w.isDir()
+	at := slices.IndexFunc(known, func(p Place) bool {
+		return p.Flags() != w.place().Flags() && (s.Environment == "" || cmp.Or(p.Environment, s.Environment) == s.Environment)
+	})
+	if at < 0 && !chosen { // whoever keeps one environment in a configuration or a store does not mean a directory for the next
+		at = slices.IndexFunc(known, func(p Place) bool { return p.Dir == "" })
+	}
+	if at < 0 {
+		return nil
+	}
+	first := known[at]
+	if chosen {
+		fmt.Fprintf(w.notes, "cotalctl: note: this is a second deployment of %s %s; the one at%s does not change\n", s.Kind, s.Name, first.Flags())
+		return nil
+	}
+	instead := "run " + s.Instead(first.Flags())
+	if s.Environment != first.Environment {
+		instead = "name the target of " + cmp.Or(s.Environment, "this run") + " with --dir, --conf or --nsc"
+	}
+	return exit.Refused(fmt.Errorf("%s %s was applied with%s, and this run would start a second deployment; nothing was changed", s.Kind, s.Name,
+		first.Flags()), "for a second one, add --dir "+show.Arg(w.Dir)+"; otherwise "+instead)
+}
+
+// place returns the workspace with paths that hold in any working directory.
+func (w *Workspace) place() Place {
+	switch {
+	case w.State != nil:
+		return Place{Dir: w.State.Pointer.Path}
+	case w.isDir():
+		return Place{Dir: w.Dir}
+	}
+	t := w.Target
+	t.Conf = Absolute(t.Conf)
+	if store, err := w.Store(t.Nsc); t.Nsc != "" && err == nil {
+		t.Nsc = filepath.Base(store.Dir) + "/" + store.Account
+		t.NscStore = Absolute(filepath.Dir(store.Dir))
+	}
+	return Place{Target: t}
+}
+
+// traced is a file in the user's cache. Version 1.0 has only the last place.
+type traced struct {
+	Place
+	Earlier []Place `json:",omitempty"`
+}
+
+func tracePath(name, folder string) string {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(cache, "cotalctl", "targets", fmt.Sprintf("%.16x.json", sha256.Sum256([]byte(name+"\n"+Absolute(folder)))))
+}
+
+func traces(name, folder string) []Place {
+	var t traced
+	text, _ := source.ReadFile(tracePath(name, folder))
+	if json.Unmarshal(text, &t) != nil {
+		return nil
+	}
+	return append([]Place{t.Place}, t.Earlier...)
+}
+
+// Trace notes for [Deployments] where a run has gone, if flags have said that. It does nothing if the user has no cache directory.
+func (w *Workspace) Trace(s Start) {
+	const most = 32
+	folder := filepath.Dir(s.File)
+	path := tracePath(s.Name, folder)
+	if byDefault := !w.named && (w.isDir() || w.State != nil); path == "" || byDefault {
+		return
+	}
+	t := traced{Place: w.place()}
+	t.Environment = s.Environment
+	t.Earlier = slice.Filter(traces(s.Name, folder), func(p Place) bool { return p.Flags() != t.Flags() })
+	t.Earlier = t.Earlier[:min(len(t.Earlier), most)]
+	text, _ := json.Marshal(t) // it has only texts
+	if old, _ := source.ReadFile(path); !slices.Equal(old, text) && files.MkdirAll(filepath.Dir(path)) == nil {
+		_ = files.Replace(path, text)
+	}
+}
