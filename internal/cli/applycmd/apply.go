@@ -58,7 +58,7 @@ type teamFlags struct {
 	Manifests string   `group:"In a team:" type:"path" help:"Write the Secrets to this folder instead of a cluster." placeholder:"DIR"`
 	Stored    bool     `group:"In a team:" help:"Apply the policy that was last applied, to renew and repair without its file."`
 	LeaveEnv  string   `group:"In a team:" help:"Apply although the target belongs to this environment, as after renaming it." placeholder:"NAME"`
-	Replace   bool     `group:"In a team:" help:"Apply although the checkout or the nsc store is old, the file has changes, or the cluster seems to be the wrong one."`
+	Replace   bool     `group:"In a team:" help:"Apply although the checkout, store or configuration is old, the file has changes, or the cluster seems to be the wrong one."`
 }
 
 func (ApplyCmd) Help() string {
@@ -193,7 +193,8 @@ func (c *ApplyCmd) noServer(a *app.App) string {
 
 // stillAdmitted returns err. If err stops a run that would have revoked users, it warns that they can still log in, and says what to do.
 func (c *ApplyCmd) stillAdmitted(a *app.App, revokes bool, plan *apply.Plan, err error) error {
-	if err == nil || c.Plan || !revokes || jobs.CodeOf(err) != exit.CodeFindings {
+	refused := err != nil && jobs.CodeOf(err) == exit.CodeFindings
+	if !refused || c.Plan || !revokes || errors.Is(err, target.ErrOutdated) {
 		return err
 	}
 	how := "to revoke one now, run cotalctl revoke NAME"

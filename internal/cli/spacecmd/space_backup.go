@@ -223,7 +223,10 @@ func (c *spaceBackupCmd) conclude(a *app.App, store backup.Store, made *madeBack
 	if c.Keep == 0 {
 		return nil
 	}
-	dropped, err := backup.Prune(a.Ctx, store, made.Manifest, c.Keep)
+	dropped, err := backup.Prune(a.Ctx, store, made.Manifest, c.Keep, func(id string) {
+		fmt.Fprintf(a.Stderr, "cotalctl: warning: backup %s of space %s is kept, because the servers seem to have lost its streams afterwards; "+
+			"restore it with --id, or delete it yourself\n", id, made.Space)
+	})
 	made.Dropped = append(made.Dropped, dropped...)
 	if len(dropped) > 0 && !c.JSON() {
 		app.PrintLines(a.Stdout, "  dropped "+textfmt.Some(dropped, 3))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -11,7 +12,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
 // chooseLeader decides whose accounts and policy come into force, if the directory has the space: its own, or those of the backup.
@@ -75,6 +78,59 @@ func (i *importer) chooseOfTwo(own *keydir.Bundle, laterText bool) error {
 	if len(ended) > 0 {
 		fmt.Fprintf(i.env.Notes, "cotalctl: warning: credentials of %s stop working, because the %s lacks their signing keys\n",
 			apply.Names(holderNames(ended)), whose)
+	}
+	return nil
+}
+
+// followLeader goes on with the directory's policy or contract, if that leads and is another one. A stream gets its longer max_age at once,
+// because the server would delete messages by the old one before any other command could run.
+func (i *importer) followLeader() error {
+	if !i.note.Keep {
+		return nil
+	}
+	l, err := keydir.Compare(i.dir, i.name, i.Bundle, i.env.Now())
+	own := Record{*i.note.Before, i.req.Dir, i.name}
+	if err != nil || l.Own.SameText(i.Bundle) && own.Limits == i.Bundle.Info.Limits {
+		return err
+	}
+	if i.contract, i.topology, _, err = i.env.loadProvisioned(Choice{}, own); err != nil {
+		return err
+	}
+	declared, err := resources.Declare(Limited(i.contract, own.SpaceInfo), i.topology, i.name, 1)
+	if err != nil {
+		return err
+	}
+	claims := i.claims()
+	for _, want := range declared.Streams {
+		account := claims[keydir.AccountID(i.topology.Accounts, want.Account)]
+		if account == nil || !want.Update {
+			continue
+		}
+		streams := i.Streams[account.Name]
+		if at := slices.IndexFunc(streams, func(s snapshot.Stream) bool { return s.Name == want.Name }); at >= 0 {
+			err = cmp.Or(err, snapshot.KeepFor(&streams[at], time.Duration(resources.Number(want.Config["max_age"]))))
+		}
+	}
+	command := "provision space " + i.name
+	if own.applied() {
+		command = "apply " + i.name + " --stored"
+	}
+	fmt.Fprintf(i.env.Notes, "cotalctl: warning: space %s has changed since the backup, so streams and consumers may be missing or have old settings; "+
+		"afterwards, run cotalctl %s with your usual flags\n", i.name, command)
+	return err
+}
+
+// noteExpired names the streams from which the servers will delete messages as soon as they are restored.
+func (i *importer) noteExpired() error {
+	var names []string
+	for _, s := range slices.Concat(sorted.Values(i.Streams)...) {
+		age := s.Settings().MaxAge
+		if age > 0 && s.Settings().Storage != "memory" && s.State.Messages > 0 && i.env.Now().Sub(s.State.FirstTime) > age {
+			names = append(names, s.Name)
+		}
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(i.env.Notes, "cotalctl: note: messages of %s have passed their max_age by now, and are not kept\n", apply.Names(names))
 	}
 	return nil
 }

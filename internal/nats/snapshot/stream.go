@@ -95,6 +95,14 @@ func Unplace(s *Stream) (had bool, err error) {
 	return true, err
 }
 
+// KeepFor raises a stream's max_age to age, where 0 is no limit. It never lowers it.
+func KeepFor(s *Stream, age time.Duration) (err error) {
+	if was := s.Settings().MaxAge; was > 0 && (age == 0 || age > was) {
+		s.Config, err = with(s.Config, map[string]any{"max_age": age})
+	}
+	return err
+}
+
 // with returns config with the given fields set.
 func with(config json.RawMessage, fields map[string]any) (json.RawMessage, error) {
 	var all map[string]json.RawMessage

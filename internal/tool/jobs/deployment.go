@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -86,10 +87,14 @@ func (d *deployment) lastCommit() (c target.Commit) {
 	if inHeader, known := shared.Commit(d.records.Policy); known {
 		return inHeader
 	}
-	if shared != nil || d.was.Schema != "" {
+	if shared != nil || d.was.Policy == digestOf(d.applied) {
 		return d.was.Commit
 	}
-	for _, e := range loggedCommits(d.records) {
+	runs := loggedCommits(d.records)
+	if d.was.Commit.ID != "" && (len(runs) == 0 || runs[0].Policy != changelog.Text(d.applied)) {
+		return d.was.Commit
+	}
+	for _, e := range runs {
 		if c.ID = cmp.Or(c.ID, e.Commit); c.ID != e.Commit {
 			c.Behind = append(c.Behind, e.Commit)
 		}
@@ -115,7 +120,7 @@ func (d *deployment) noteUndone(v versions, goesBack bool) {
 // Plan implements target.Target. The record is written before the first change, so that an older job cannot undo half a run.
 func (d *deployment) Plan(req target.Request) (target.Rollout, error) {
 	begins := req.Begins
-	req.Begins = func() error { return target.InTurn(begins, d.write) }
+	req.Begins = func() error { return target.InTurn(begins, func() error { return d.write(req.Text) }) }
 	inner, err := d.Target.Plan(req)
 	if err != nil {
 		return nil, err
@@ -133,7 +138,10 @@ func (d *deployment) Plan(req target.Request) (target.Rollout, error) {
 	return recorded{inner, d, req}, nil
 }
 
-func (d *deployment) write() error {
+func digestOf(policy []byte) string { return changelog.Digest(changelog.Text(policy)) }
+
+func (d *deployment) write(policy []byte) error {
+	d.next.Policy = digestOf(policy)
 	d.job.Work.State.SetCommit(d.records.Policy, d.next.Commit)
 	return d.records.WriteDeployment(d.next)
 }
@@ -157,7 +165,8 @@ func (r recorded) Conclude() error {
 		return err
 	}
 	d.next.Undone = slice.Filter(d.next.Undone, func(digest string) bool { return d.back[digest] == "" })
-	if unwritten := d.write(); unwritten != nil {
+	stored, _ := d.records.AppliedText() // the plan has read it
+	if unwritten := d.write(stored); unwritten != nil {
 		fmt.Fprintf(r.req.Notes, "cotalctl: warning: the commit and the folder of this run are not remembered: %s\n", show.Name(unwritten.Error()))
 	}
 	return err

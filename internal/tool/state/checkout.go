@@ -122,8 +122,9 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 	case p.Same && (stale || returns):
 		return was, "", nil
 	case stale && (p.Strict || p.undoes(older)):
-		return was, "", exit.Refused(fmt.Errorf("this checkout is out of date: %s was last applied from commit %.12s, which it lacks; nothing was changed",
-			show.Path(p.File), was.ID), "pull; if you mean to go back, or that commit was changed on its way here,"+replaceHint[1:])
+		return was, "", exit.Refused(fmt.Errorf("this checkout %w: %s was last applied from commit %.12s, which it lacks; nothing was changed",
+			target.ErrOutdated, show.Path(p.File), was.ID),
+			"pull; if you mean to go back, or that commit was changed on its way here,"+replaceHint[1:])
 	case older:
 		return was, "", nil
 	case returns && p.Strict:

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
@@ -72,6 +73,9 @@ func Deployments(name string, folders ...string) (found []Place) {
 		if p.holds(name) {
 			found = slice.AppendNew(found, p)
 		}
+	}
+	if slices.ContainsFunc(found, func(p Place) bool { return p.Dir == "" }) { // the search would find it again, under other flags
+		return found
 	}
 	if other := (Place{Target: Target{}.AppliedTo(name, near...)}); !other.isDir() {
 		other.holds(name)
@@ -150,26 +154,27 @@ func (w *Workspace) CheckFirst(s Start) error {
 		}
 	}
 	chosen := w.named || w.State != nil || !w.isDir()
-	at := slices.IndexFunc(known, func(p Place) bool {
+	rivals := slice.Filter(known, func(p Place) bool {
 		return p.Flags() != w.place().Flags() && (s.Environment == "" || cmp.Or(p.Environment, s.Environment) == s.Environment)
 	})
-	if at < 0 && !chosen { // whoever keeps one environment in a configuration or a store does not mean a directory for the next
-		at = slices.IndexFunc(known, func(p Place) bool { return p.Dir == "" })
+	if len(rivals) == 0 && !chosen { // whoever keeps one environment in a configuration or a store does not mean a directory for the next
+		rivals = slice.Filter(known, func(p Place) bool { return p.Dir == "" })
 	}
-	if at < 0 {
+	if len(rivals) == 0 {
 		return nil
 	}
-	first := known[at]
+	all := sorted.Set(slice.Map(rivals, func(p Place) string { return strings.TrimSpace(p.Flags()) }))
+	first := fmt.Sprintf("%s %s was applied with %s", s.Kind, s.Name, textfmt.Some(all, 3))
 	if chosen {
-		fmt.Fprintf(w.notes, "cotalctl: note: this is a second deployment of %s %s; the one at%s does not change\n", s.Kind, s.Name, first.Flags())
+		fmt.Fprintf(w.notes, "cotalctl: note: %s; this run is for another deployment\n", first)
 		return nil
 	}
-	instead := "run " + s.Instead(first.Flags())
-	if s.Environment != first.Environment {
+	instead := "run " + s.Instead(rivals[0].Flags())
+	if len(all) > 1 || s.Environment != rivals[0].Environment {
 		instead = "name the target of " + cmp.Or(s.Environment, "this run") + " with --dir, --conf or --nsc"
 	}
-	return exit.Refused(fmt.Errorf("%s %s was applied with%s, and this run would start a second deployment; nothing was changed", s.Kind, s.Name,
-		first.Flags()), "for a second one, add --dir "+show.Arg(w.Dir)+"; otherwise "+instead)
+	return exit.Refused(fmt.Errorf("%s, and this run would start a second deployment; nothing was changed", first),
+		"for a second one, add --dir "+show.Arg(w.Dir)+"; otherwise "+instead)
 }
 
 // place returns the workspace with paths that hold in any working directory.

@@ -199,7 +199,9 @@ func (r *planner) withOwnLogins(revision int, kept map[place][]string) (d draft,
 			all = append(all, d.lines[place{r.accounts[account], key}]...)
 		}
 	}
-	digest = checksum(strings.Join(all, "\n"))
+	if digest = checksum(strings.Join(all, "\n")); digest != r.rec.Digest { // an upgrade alone does not change the sections
+		digest += "-" + strconv.Itoa(revision)
+	}
 	tool := r.Policy.Profiles[r.Policy.Roles[contract.RoleProvision]]
 	for _, account := range r.active {
 		p, key := place{r.accounts[account], usersKey}, r.toolKey(r.accounts[account]).public

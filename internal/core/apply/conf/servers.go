@@ -14,10 +14,12 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
@@ -37,6 +39,7 @@ type server struct {
 	cluster       string
 	admits        bool  // the server accepts apply's own logins
 	holds         bool  // the server has loaded the record's digest
+	other         int   // the revision of another digest that it has loaded, if it shows that
 	shared        bool  // other servers have the same URL
 	err           error // why the server could not be asked
 	peers         []string
@@ -84,11 +87,42 @@ func (r *planner) findServers() error {
 		return err
 	case len(r.servers) > 0:
 		r.firstReach, r.rec.Reached = !r.rec.Reached, true
+		return r.checkCurrent()
 	case r.rec.Reached || r.Servers > 0 || cmp.Or(r.conf.Root.Get("cluster"), r.conf.Root.Get("gateway")) != nil || r.signal(0):
 		r.unreached = true
 		r.warn(apply.Repair, noAnswer+": name one with --server, or add --offline")
 	}
 	return nil
+}
+
+// checkCurrent refuses files that are older than what a server has loaded, as after they were restored from a backup.
+func (r *planner) checkCurrent() error {
+	newest := slices.MaxFunc(r.servers, func(a, b server) int { return cmp.Compare(a.other, b.other) })
+	rival := newest.other == r.rec.Revision && r.rec.Digest != ""
+	switch {
+	case r.Checking || newest.other <= r.rec.Revision && !rival:
+		return nil
+	case !r.Replace:
+		return exit.Refused(fmt.Errorf("%s %w: server %s has loaded a run of policy %s that it lacks; nothing was changed",
+			r.Path, target.ErrOutdated, newest, r.Policy.Name), "use the newer files; if they are lost, apply your current policy with --replace")
+	}
+	r.rec.Revision = newest.other
+	r.warn(apply.Note, "the logins of the runs that these files lack end, and those that such a run has replaced work again")
+	return nil
+}
+
+// otherRevision returns the revision of the sections that a server has loaded in place of the record's, or 0.
+func (r *rollout) otherRevision(nc *nats.Conn, account string) (revision int) {
+	if !r.conf.answersIn(account) {
+		return 0
+	}
+	for _, allowed := range r.permissions(nc).Sub.Allow {
+		if digest, is := strings.CutPrefix(allowed, r.proofSubject("")); is && digest != r.rec.Digest {
+			_, number, _ := strings.Cut(digest, "-")
+			revision, _ = strconv.Atoi(number) // version 1.0 writes none
+		}
+	}
+	return revision
 }
 
 // askServers asks the servers which version they have loaded. It is not an error if nothing listens on the configuration's own port.
@@ -184,6 +218,9 @@ func (r *rollout) surveyServer(address string) server {
 		}
 		nc := conn.NATS()
 		holds = holds && r.granted(nc, account, r.proofSubject(r.rec.Digest))
+		if !holds {
+			s.other = max(s.other, r.otherRevision(nc, account))
+		}
 		r.describe(&s, nc, account)
 		conn.Close()
 	}

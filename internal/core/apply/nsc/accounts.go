@@ -35,6 +35,7 @@ type account struct {
 	part    part
 	next    version // the stored version with the policy's part applied; signAccounts signs it
 	changes bool
+	marked  bool // it is pushed for its revision, even if nothing else changes
 
 	connected func() (users []keydir.Issued, complete bool) // asks once for all adoptions; nil until one needs it
 }

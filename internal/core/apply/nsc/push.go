@@ -63,7 +63,7 @@ func (r *rollout) lacking(a *account) (names []string) {
 // credentials; Conclude reports it.
 func (r *rollout) push() error {
 	for _, a := range r.accounts {
-		if len(r.lacking(a)) == 0 {
+		if len(r.lacking(a)) == 0 && !a.marked {
 			continue
 		}
 		if err := r.checkServerVersions(a); err != nil {

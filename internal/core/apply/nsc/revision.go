@@ -6,7 +6,11 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 )
 
@@ -40,13 +44,16 @@ func replaceTags(body map[string]any, prefix string, by ...string) {
 
 // planRevision refuses to undo a run that another copy of the store has made with another text, and numbers this run.
 func (r *rollout) planRevision() error {
+	text := jwtplan.Digest(policyfiles.Plain(r.Req.Text))[:8]
 	if r.Old == nil {
+		r.rec.Revision.Policy = text
 		return nil
 	}
 	own := r.rec.Revision
+	dropped := own == revision{} // by version 1.0
 	var newest revision
 	for _, a := range r.accounts {
-		if stored := a.part.revisionIn(a.stored); r.rec.Revision.Number == 0 && stored.Number > own.Number { // version 1.0 drops it from the record
+		if stored := a.part.revisionIn(a.stored); dropped && stored.Number > own.Number {
 			own = stored
 		}
 		for _, v := range a.versions() {
@@ -55,20 +62,34 @@ func (r *rollout) planRevision() error {
 			}
 		}
 	}
-	next := revision{Number: max(own.Number, newest.Number) + 1, Policy: jwtplan.Digest(policyfiles.Plain(r.Req.Text))[:8]}
-	missed := newest != own && newest.Number >= own.Number
+	next := revision{Number: max(own.Number, newest.Number) + 1, Policy: text}
+	missed := newest != own && newest.Number >= max(own.Number, 1)
 	if missed && newest.Policy != next.Policy && !r.Req.Replace && !r.Req.Checking {
-		return exit.Refused(fmt.Errorf("this store is out of date: another copy of it has applied another version of policy %s; nothing was changed",
-			r.state.Policy), "use that copy; if it is lost, apply your current policy with --replace")
+		return exit.Refused(fmt.Errorf("this store %w: another copy of it has applied another version of policy %s; nothing was changed",
+			target.ErrOutdated, r.state.Policy), "use that copy; if it is lost, apply your current policy with --replace")
 	}
 	r.rec.Revision = own
 	if missed {
 		r.rec.Revision = newest
+		r.Plan().Warn(apply.Note, apply.KindPolicy, r.state.Policy, "another copy of the store has applied it since, and the credentials that it "+
+			"has issued may stay valid: see cotalctl explain apply#after-restoring-a-backup")
 	}
 	for _, a := range r.accounts {
 		a.part.Revision = next
 	}
 	return nil
+}
+
+// markRevision lets a copy of the store notice a change that no account shows, such as a new user. But such a change must not need a push
+// where it can have none.
+func (r *rollout) markRevision() {
+	a := slice.Find(r.accounts, func(a *account) bool { return len(a.part.Scopes) > 0 })
+	if a == nil || a.part.Revision.Number == 0 || r.servers == nil || r.find(func(a *account) bool { return a.changes }) != nil {
+		return
+	}
+	edited := len(r.Diff)+len(apply.UserDiff(r.Old, r.Req.Policy)) > 0
+	pushable := !slices.ContainsFunc(r.servers.Links(), (*accounts.Link).TakesNoPush) && r.trusts(a, r.operatorKey(a)) == nil
+	a.marked = edited && pushable
 }
 
 // recordRevision notes the revision of the accounts that the run has signed.

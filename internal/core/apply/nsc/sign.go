@@ -70,9 +70,10 @@ func (r *rollout) signAccounts() error {
 	if r.store.firstWithSeed(signersOf(r.operator)...) == "" {
 		return r.takeSigned()
 	}
+	r.markRevision()
 	for _, a := range r.accounts {
 		overtakes := func(v version) bool { return v.IssuedAt >= a.stored.IssuedAt && !a.part.same(v, a.next) }
-		if !slices.ContainsFunc(a.versions(), overtakes) {
+		if !a.marked && !slices.ContainsFunc(a.versions(), overtakes) {
 			continue
 		}
 		key, err := r.store.key(r.operatorKey(a))

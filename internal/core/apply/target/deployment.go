@@ -2,6 +2,7 @@ package target
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -14,11 +15,15 @@ const DeploymentFile = "deployment.json"
 
 const deploymentSchema = "cotalctl/deployment/v1"
 
+// ErrOutdated is in the refusal of a run that would undo a newer one. The users whom it lacks are not leaving.
+var ErrOutdated = errors.New("is out of date")
+
 // Deployment is what every target knows of its earlier runs. Its environment is a part of the stored policy, see [State.Environment], so
 // that no kill can separate the two.
 type Deployment struct {
 	Schema  string   `json:"schema"` // "" if there is no record
 	Commit  Commit   `json:"commit,omitzero"`
+	Policy  string   `json:"policy,omitempty"`  // the digest of the stored text, which shows a run of version 1.0
 	Undone  []string `json:"undone,omitempty"`  // digests of the changes that a way back has taken out
 	Folders []Folder `json:"folders,omitempty"` // the one that was last used comes first
 }

@@ -197,7 +197,7 @@ func TestPruneCountsOnlyCompleteBackups(t *testing.T) {
 	ok(t, os.Remove(file(ids[4], partFile(0))))
 	ok(t, os.Truncate(file(ids[3], partFile(0)), 1))
 	for _, want := range [][]string{{ids[1], ids[0]}, nil} {
-		dropped := must.Get(Prune(t.Context(), s.store, must.Get(s.open(t)).Manifest, 2))
+		dropped := must.Get(Prune(t.Context(), s.store, must.Get(s.open(t)).Manifest, 2, func(id string) { t.Errorf("%s is spared", id) }))
 		if diff := cmp.Diff([][]string{want, ids[2:]}, [][]string{dropped, must.Get(List(t.Context(), s.store, "main"))}); diff != "" {
 			t.Error(diff)
 		}
@@ -214,7 +214,7 @@ func TestPrune(t *testing.T) {
 	ago := func(hours time.Duration) time.Time { return noon.Add(-hours * time.Hour) }
 	abandoned, oldest, kept := s.begin(t, ago(25), "", "keys").ID, s.backUp(t, ago(4), ""), s.backUp(t, ago(3), "")
 	foreign, running, newest := stranger.backUp(t, ago(2), ""), s.begin(t, ago(1), "", "keys").ID, s.backUp(t, noon, "")
-	dropped := must.Get(Prune(t.Context(), s.store, must.Get(s.open(t)).Manifest, 2))
+	dropped := must.Get(Prune(t.Context(), s.store, must.Get(s.open(t)).Manifest, 2, func(id string) { t.Errorf("%s is spared", id) }))
 	left := sorted.Keys(must.Get(s.store.list(t.Context(), "main")))
 	if diff := cmp.Diff([][]string{{oldest, abandoned}, {kept, foreign, running, newest}}, [][]string{dropped, left}); diff != "" {
 		t.Error(diff)

@@ -83,11 +83,13 @@ const abandonedAfter = 24 * time.Hour
 
 // Prune deletes old backups and returns their ids. It keeps m and the newest complete ones before it, keep backups in all. It counts and
 // deletes only backups signed by m's operator, so an attacker's backups cannot push out real ones. It also deletes abandoned parts.
-func Prune(ctx context.Context, s Store, m Manifest, keep int) (dropped []string, err error) {
+// It keeps the last backup before a loss of the streams, and calls spared with its id.
+func Prune(ctx context.Context, s Store, m Manifest, keep int, spared func(id string)) (dropped []string, err error) {
 	ids, err := named(ctx, s, m.Space, idForm())
 	if err != nil {
 		return nil, err
 	}
+	later := m
 	for _, id := range slices.Backward(ids) {
 		if id >= m.ID {
 			continue
@@ -113,7 +115,12 @@ func Prune(ctx context.Context, s Store, m Manifest, keep int) (dropped []string
 		case keep > 1:
 			if old.Manifest.completeIn(files) {
 				keep--
+				later = old.Manifest
 			}
+			continue
+		case old.Manifest.completeIn(files) && later.hasLost(old.Manifest):
+			later = old.Manifest
+			spared(id)
 			continue
 		}
 		if err := drop(ctx, s, folder); err != nil {
@@ -154,4 +161,25 @@ func drop(ctx context.Context, s Store, folder string) error {
 		return nil
 	}
 	return s.remove(ctx, folder)
+}
+
+// hasLost guesses whether the servers have lost their store between two backups: most messages were in streams that are gone, or that
+// have begun anew.
+func (m Manifest) hasLost(earlier Manifest) bool {
+	reached := map[[2]string]uint64{}
+	for _, account := range m.Accounts {
+		for _, s := range account.Streams {
+			reached[[2]string{account.Key, s.Name}] = s.LastSeq
+		}
+	}
+	var all, lost uint64
+	for _, account := range earlier.Accounts {
+		for _, s := range account.Streams {
+			all += s.Messages
+			if reached[[2]string{account.Key, s.Name}] < s.LastSeq {
+				lost += s.Messages
+			}
+		}
+	}
+	return lost > all/2
 }
