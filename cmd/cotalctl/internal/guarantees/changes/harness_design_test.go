@@ -14,6 +14,7 @@ import (
 
 // design is what a team wants, in terms that both a policy and a contract have. Its accounts are app and acme.
 type design struct {
+	policy       string // its name, by default shop
 	accounts     []string
 	environments []string
 	streams      map[string]settings // with the keys of a policy
@@ -75,7 +76,7 @@ func (d design) asPolicy() map[string]any {
 			users[name] = []string{"ann"}
 		}
 	}
-	policy := stated(settings{"policy": "shop", "accounts": d.accounts, "environments": d.environments, "streams": d.streams,
+	policy := stated(settings{"policy": cmp.Or(d.policy, "shop"), "accounts": d.accounts, "environments": d.environments, "streams": d.streams,
 		"profiles": profiles, "users": stated(users)})
 	if d.export != "" {
 		policy["exports"] = []settings{{"stream": d.export, "from": "app", "to": []string{"acme"}}}

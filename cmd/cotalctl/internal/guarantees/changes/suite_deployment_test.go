@@ -4,6 +4,7 @@ package changes
 
 import (
 	"os"
+	"strings"
 	"sync"
 	"testing"
 
@@ -11,19 +12,26 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func TestRunMeetsItsDeployment(t *testing.T) { rightDeployment.Run(t, changePaths) }
 
 var rightDeployment = changeSuite{Name: "6 right deployment", Checks: []changeCheck{
 	{Name: "older commit", Run: olderCommit},
+	{Name: "shallow old job", Run: shallowOldJob},
+	{Name: "stale branch", Run: staleBranch},
+	{Name: "job after --previous", Run: jobAfterPrevious, NotApplicable: guarantee.On("it has no --previous", onContract)},
 	{Name: "outdated copy", Run: outdatedCopy, NotApplicable: guarantee.On("its records exist once, beside the server's file", onConf)},
 	{Name: "forgotten target", Run: forgottenTarget},
 	{Name: "forgotten --out", Run: forgottenOut, NotApplicable: listsNoUsers},
+	{Name: "another --out", Run: anotherOut, NotApplicable: listsNoUsers},
 	{Name: "other environment", Run: otherEnvironment, NotApplicable: guarantee.On("a contract has no environments", onContract)},
 	{Name: "other servers", Run: otherServers},
 	{Name: "revoked by hand", Run: revokedByHand},
 	{Name: "two runs at once", Run: twoRunsAtOnce},
+	{Name: "wrong name first", Run: wrongNameFirst, NotApplicable: hasNoPolicy},
+	{Name: "wrong name later", Run: wrongNameLater, NotApplicable: hasNoPolicy},
 }}
 
 // withdrawNews makes the newer change, which no later run may undo unasked.
@@ -46,6 +54,85 @@ func olderCommit(t *guarantee.T, s *site) {
 		s.job("--replace").want(0)
 		s.login("till").control("news")
 	}
+}
+
+func (s *site) isShared() bool { return s.path == statePath{} }
+
+// cloneShallow replaces the checkout's repository by a clone with only the last commit of a branch. The records stay.
+func (s *site) cloneShallow(branch string) {
+	clone := s.TempDir()
+	s.git("clone", "--template=", "--depth=1", "--branch", branch, "file://"+s.file("../full.git"), clone)
+	natstest.OK(s, os.RemoveAll(s.file(".git")))
+	natstest.OK(s, os.Rename(clone+"/.git", s.file(".git")))
+	s.git("remote", "set-url", "origin", s.file("../origin.git"))
+	s.git("reset", "--hard")
+}
+
+func shallowOldJob(t *guarantee.T, s *site) {
+	s.deploy()
+	s.git("branch", "old")
+	s.withdrawNews()
+	s.profiles["till"].publish = []string{"orders.>", "offers"}
+	s.commit()
+	s.git("branch", "new")
+	s.git("clone", "--template=", "--bare", ".", "../full.git")
+	s.cloneShallow("old")
+	if s.job().want(0, 3).code == 0 || s.login("till").may("news") {
+		t.Violated("the job of an older commit is not refused in a shallow clone")
+	}
+	s.cloneShallow("new")
+	if s.isShared() { // it refuses every shallow clone
+		s.git("fetch", "--unshallow", "file://"+s.file("../full.git"))
+	}
+	s.job().want(0)
+	s.login("till").control("offers")
+}
+
+// A branch from before the newer change has a later commit of its own.
+func staleBranch(t *guarantee.T, s *site) {
+	s.deploy()
+	s.withdrawNews()
+	s.git("branch", "applied")
+	s.git("checkout", "-b", "stale", "HEAD~")
+	s.design = shop()
+	s.profiles["packer"].publish = []string{"packed", "labels"}
+	if !s.change().want(0, 3).names("this checkout is out of date") || s.login("till").may("news") {
+		t.Violated("a branch that takes back a change is not refused")
+	}
+
+	// Now the branch only adds to what is applied. A shared state and a contract also need the commit.
+	s.profiles["till"].publish = []string{"orders.>"}
+	s.commit()
+	if s.isShared() || s.path == (contractPath{}) {
+		s.job().want(3)
+		s.git("merge", "--strategy=ours", "--no-edit", "applied")
+	}
+	s.job().want(0)
+	s.login("packer").control("labels")
+}
+
+func jobAfterPrevious(t *guarantee.T, s *site) {
+	const warning = "brings back what --previous"
+	s.deploy()
+	s.profiles["till"].publish = []string{"orders.>", "news", "debug"}
+	if s.change().want(0).names(warning) {
+		t.Violated("the run warns although nothing was undone")
+	}
+	s.job("--previous").want(0)
+	if s.isShared() { // it needs a new commit
+		s.job().want(3)
+		s.profiles["packer"].publish = []string{"packed", "labels"}
+		s.commit()
+	}
+	if s.login("till").may("debug") {
+		t.Fatal("the change is not undone")
+	}
+	_, plan, _ := strings.Cut(s.job().want(0).stdout, "\n")
+	first, _, _ := strings.Cut(plan, "\n")
+	if !strings.Contains(first, warning) || !strings.Contains(first, "debug") {
+		t.Violated("the plan begins with %q, and not with the change that comes back", first)
+	}
+	s.login("till").control("debug")
 }
 
 // A colleague has a copy of the checkout with all its records, and makes an unrelated change there.
@@ -83,6 +170,23 @@ func forgottenOut(t *guarantee.T, s *site) {
 	}
 }
 
+// One run by hand replaces a credential, and writes it to a folder of its own.
+func anotherOut(t *guarantee.T, s *site) {
+	s.deploy()
+	s.login("till").control("news")
+	run := s.run(s.path.command(), s.path.target(), s.connection(), []string{"--renew", "till.ann", "--out", "mine"}).want(0)
+	if !run.names("delivered lacks the new credentials") {
+		t.Violated("the run does not name the job's folder")
+	}
+	if s.login("till").may("news") {
+		t.Violated("the job's folder still has a working credential after --renew with another folder")
+	}
+	s.job().want(0)
+	if !s.login("till").may("news") {
+		t.Violated("the job has not replaced the outdated file")
+	}
+}
+
 func otherEnvironment(t *guarantee.T, s *site) {
 	s.environments = []string{"staging", "prod"}
 	s.flags = []string{"--env", "prod"}
@@ -103,14 +207,23 @@ func otherServers(t *guarantee.T, s *site) {
 	other.deploy()
 	before := other.everything()
 	s.grow()
+	own := s.port
 	s.port = other.port
 	s.wait = shortWait
 	run := s.change().want(0, 1, 3)
 	if run.code == 0 || !run.names("refuses the credential", "applied on 0 of 1") {
 		t.Violated("the run does not say that the server has not taken the change")
 	}
+	if !run.names("another deployment") || run.names("restart") {
+		t.Violated("the run does not say that the server is of another deployment, or advises a restart")
+	}
 	if diff := gocmp.Diff(before, other.everything()); diff != "" {
 		t.Violated("the other deployment has changed (-before +after):\n%s", diff)
+	}
+	s.port = own
+	s.wait = natstest.Patience
+	if s.job().want(0).names("another deployment") {
+		t.Violated("the run takes its own server for that of another deployment")
 	}
 }
 

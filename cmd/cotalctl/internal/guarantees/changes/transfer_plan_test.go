@@ -142,7 +142,23 @@ func transferUnfitServer(t *guarantee.T, h transferHarness) {
 func transferPlacement(t *guarantee.T, h transferHarness) {
 	s := transferOnto(t, h, transferSetup{servers: 3})
 	s.addStream(jetstream.StreamConfig{Name: "LOCAL", Placement: &jetstream.Placement{Cluster: "east"}})
-	s.wantForeseen("placement|placed")
+	s.wantRefused("--no-placement")
+	s.line = s.command("--no-placement")
+	if plan := s.plan().must(t); !strings.Contains(plan.stderr, "the placement of LOCAL is dropped") {
+		t.Violated("the plan does not name the stream: %s", plan)
+	}
+	s.finish("with --no-placement")
+	js := natstest.Must(s.to.connect(s.user))(t)
+	natstest.Must(js.Publish(t.Context(), "LOCAL", nil))(t)
+}
+
+// transferMemoryResolver has a target that takes no pushed accounts.
+func transferMemoryResolver(t *guarantee.T, h transferHarness) {
+	s := transferOnto(t, h, transferSetup{config: "resolver: MEMORY\n"})
+	s.wantRefused("resolver")
+	s.wantRefused("resolver of type full", "--skip-doctor", "the accounts are preloaded")
+	s.to = transferStart(t.T, "other", transferSetup{})
+	s.finishAnew()
 }
 
 // transferServerLimits has a target that allows a shorter duplicate window than that of ORDERS.

@@ -20,6 +20,8 @@ var transferSuite = guarantee.Suite[transferHarness]{
 		{Name: "replicas of a durable", Run: transferDurableReplicas},
 		{Name: "unfit server", Run: transferUnfitServer},
 		{Name: "placement", Run: transferPlacement},
+		{Name: "memory resolver", Run: transferMemoryResolver},
+		{Name: "logins afterwards", Run: transferLoginsAfterwards},
 		{Name: "server limits", Run: transferServerLimits},
 		{Name: "new directory", Run: transferNewDirectory},
 		{Name: "second MQTT callout", Run: transferSecondSentinel},

@@ -1,0 +1,4 @@
+package keydir
+
+// FileKinds returns every kind of file in the folder of a space.
+func FileKinds() []Kind { return kinds }
