@@ -69,8 +69,7 @@ func (c *ProvisionSpaceCmd) run(a *app.App) error {
 		return err
 	}
 	req.Creds, req.Fit = c.Creds, new(c.FitFlags.Before(a, "provision space", servers))
-	start := workspace.Start{Kind: "space", Name: c.Name, Instead: func(flags string) string { return "it with" + flags }}
-	if err := a.Work.CheckFirst(start); err != nil {
+	if err := a.Work.CheckFirst(c.Start()); err != nil {
 		return err
 	}
 	changer := c.Changer(a)
@@ -78,7 +77,7 @@ func (c *ProvisionSpaceCmd) run(a *app.App) error {
 	changer.Consent = c.Consent()
 	change, err := changer.Provision(a.Env(), a.Work, space.Under(operator, req), c.Adopt)
 	if err == nil && !c.Plan {
-		a.Work.Trace(start)
+		a.Work.Trace(c.Start())
 	}
 	if change != nil && change.Verdict.Reason == apply.Harmful && !c.JSON() {
 		c.Offer(a, change.Verdict.Items)
@@ -87,6 +86,11 @@ func (c *ProvisionSpaceCmd) run(a *app.App) error {
 		a.NextOnServers(c.Name, change.Told())
 	}
 	return err
+}
+
+// Start describes the run for [workspace.Workspace.CheckFirst].
+func (c *ProvisionSpaceCmd) Start() workspace.Start {
+	return workspace.Start{Kind: "space", Name: c.Name, Instead: func(flags string) string { return "it with" + flags }}
 }
 
 // Consent returns the harm that the flags agree to.

@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
+	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 type spaceRestoreCmd struct {
@@ -237,6 +238,10 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 		return nil
 	}
 	req := c.target(a, servers, r.Space)
+	start := workspace.Start{Kind: "space", Name: r.Space}
+	if !a.Given["dir"] {
+		_ = a.Work.CheckFirst(start) // it only prints a note
+	}
 	if c.Prepare {
 		return c.prepare(a, req, r)
 	}
@@ -265,6 +270,7 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 		if err := change.Apply(); err != nil {
 			return err
 		}
+		a.Work.Trace(start)
 		r.Restored, result = true, "is restored into "+show.Path(c.Dir)+"; no running server has it yet"
 		if told := change.Told(); len(told) > 0 {
 			result = "is restored, and active on " + strings.Join(told, ", ")
@@ -291,6 +297,7 @@ func (c *spaceRestoreCmd) prepare(a *app.App, req space.Request, r *restoration)
 func (c *spaceRestoreCmd) target(a *app.App, servers connect.Servers, name string) space.Request {
 	req := c.request(servers, name)
 	req.Replicas, req.PlanOnly, req.Fit = c.Replicas, c.Plan, new(c.Before(a, "space restore", servers))
+	req.Shared = a.Work.State != nil
 	return space.Unplaced(c.NoPlacement, req)
 }
 

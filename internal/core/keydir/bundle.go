@@ -11,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -30,6 +31,18 @@ type Bundle struct {
 	Seeds    map[string][]byte `json:"seeds"`    // by public key; a key in an agent has its reference
 	Files    map[string][]byte `json:"files"`    // other files below spaces/NAME, by slash-separated path
 	Issued   map[string][]byte `json:"issued"`   // files below issued/NAME
+}
+
+// payloadFile is only in a bundle. It is named as a lock so that no release copies it on.
+const payloadFile = "max-payload.lock"
+
+// NoteMaxPayload notes the limit of the servers that a bundle comes from.
+func NoteMaxPayload(b *Bundle, bytes int) { b.Files[payloadFile] = []byte(strconv.Itoa(bytes)) }
+
+// MaxPayload returns that limit, or 0 if it is not known.
+func (b *Bundle) MaxPayload() int {
+	limit, _ := strconv.Atoi(string(b.Files[payloadFile]))
+	return limit
 }
 
 // Bundle reads a space. It includes only the seeds that the space's accounts name, never those of the operator or the system account.

@@ -36,6 +36,7 @@ type Lineage struct {
 	Ahead, Behind bool // the directory has a revision of an account that the backup lacks, and the reverse
 	Lacks         bool // the backup has a credential or a revocation that the directory lacks
 	Copy          bool // another directory has made the backup
+	Unstamped     bool // the backup does not say which
 }
 
 // Compare returns the lineage of a space that the directory has.
@@ -46,7 +47,8 @@ func Compare(d *Dir, space string, b *Bundle, now time.Time) (l Lineage, err err
 	l.Ahead = l.Own.hasRevisionBeyond(b)
 	l.Behind = b.hasRevisionBeyond(l.Own)
 	stamp := string(b.Files[originFile])
-	l.Copy = stamp != "" && stamp != files.Stamp(d.join(filepath.Join("spaces", space, originFile)))
+	l.Unstamped = stamp == ""
+	l.Copy = !l.Unstamped && stamp != files.Stamp(d.join(filepath.Join("spaces", space, originFile)))
 	known := latestOf(l.Own.Credentials(now))
 	l.Lacks = slices.ContainsFunc(b.Credentials(now), func(i Issued) bool { return !known.covers(i) })
 	for id, token := range b.Accounts {

@@ -235,7 +235,11 @@ func (s *Space) bundle(streams Inventory) (*keydir.Bundle, []backup.Account, err
 	}
 	slices.SortFunc(listed, func(a, b backup.Account) int { return cmp.Compare(a.Name, b.Name) })
 	b, err := s.dir.Bundle(s.name)
-	if err == nil && filepath.IsAbs(b.Info.Contract) {
+	if err != nil {
+		return nil, nil, err
+	}
+	keydir.NoteMaxPayload(b, s.servers.maxPayload())
+	if filepath.IsAbs(b.Info.Contract) {
 		err = s.addContract(b)
 	}
 	if err == nil && !s.req.Shared { // each run has another copy of a shared state

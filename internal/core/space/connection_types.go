@@ -51,15 +51,23 @@ func checkLogins(p *contract.Profile, acc *keydir.Account) error {
 // NoteListeners prints a note for each profile that needs a listener which o does not open.
 func (h *Hosted) NoteListeners(env *Env, o keydir.ServerOptions) {
 	for _, s := range h.spaces {
-		for _, p := range sorted.Values(s.contract.Profiles) {
-			note := func(needed bool, address, kind, flag string) {
-				if needed && address == "" {
-					fmt.Fprintf(env.Notes, "cotalctl: note: profile %s of space %s needs %s listener: add %s\n", p.Name, s.Space, kind, flag)
-				}
-			}
-			note(!p.ConnectsVia(contract.ViaStandard, contract.ViaMQTT, contract.ViaLeaf), o.WebSocket, "a WebSocket", "--websocket 127.0.0.1:8080")
-			note(p.Bearer(), o.MQTT, "an MQTT", "--mqtt 127.0.0.1:1883")
-			note(p.Leaf(), o.LeafNodes, "a leaf node", "--leafnodes 127.0.0.1:7422")
+		for _, lack := range lackedListeners(s.contract, s.Space, o.WebSocket != "", o.MQTT != "", o.LeafNodes != "") {
+			fmt.Fprintln(env.Notes, "cotalctl: note: "+lack)
 		}
 	}
+}
+
+// lackedListeners describes the listeners that a contract needs beyond those that are open.
+func lackedListeners(c *contract.Contract, space string, webSocket, mqtt, leaf bool) (lacks []string) {
+	for _, p := range sorted.Values(c.Profiles) {
+		note := func(needed, open bool, kind, flag string) {
+			if needed && !open {
+				lacks = append(lacks, fmt.Sprintf("profile %s of space %s needs %s listener: add %s", p.Name, space, kind, flag))
+			}
+		}
+		note(!p.ConnectsVia(contract.ViaStandard, contract.ViaMQTT, contract.ViaLeaf), webSocket, "a WebSocket", "--websocket 127.0.0.1:8080")
+		note(p.Bearer(), mqtt, "an MQTT", "--mqtt 127.0.0.1:1883")
+		note(p.Leaf(), leaf, "a leaf node", "--leafnodes 127.0.0.1:7422")
+	}
+	return lacks
 }

@@ -46,6 +46,7 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 	if err != nil {
 		return nil, err
 	}
+	keydir.NoteMaxPayload(bundle, s.servers.maxPayload())
 	to.PlanOnly, to.Away = true, true
 	there := newSpace(s.env, to, toRestore).borrow(s.name, s.info, s.contract, s.topology)
 	defer there.Close()

@@ -264,6 +264,9 @@ func (s *Space) giveUp(note *keydir.Restoring) error {
 	}
 	if note.Keep {
 		s.info = *note.Before
+	} else {
+		fmt.Fprintf(s.env.Notes, "cotalctl: warning: the backup was newer, and its files stay in space %s: restore again, or apply your policy or contract\n",
+			s.name)
 	}
 	s.info.Away = note.Before.Away
 	if err := s.writeRecord(); err != nil {

@@ -35,7 +35,8 @@ func (i *importer) chooseLeader() error {
 	default:
 		i.note.Keep = !l.Lacks && (sameText || !l.Copy)
 	}
-	i.note.Partial = l.Behind || l.Lacks || l.Copy
+	mayBeCopy := l.Copy || l.Unstamped && !i.req.Shared
+	i.note.Partial = i.note.Partial || l.Behind || l.Lacks || mayBeCopy
 	return cmp.Or(err, l.Own.CheckJoin(i.Bundle, now))
 }
 

@@ -79,6 +79,9 @@ func (i *importer) resume(earlier *keydir.Restoring) error {
 		earlier.Backup, earlier.Done, earlier.Stage = i.note.Backup, nil, min(earlier.Stage, keydir.RestoreStreams)
 	}
 	i.note, i.again = earlier, earlier.Stage >= keydir.RestoreStreams
+	if other && earlier.Keep { // otherwise the directory's version is gone already
+		return i.chooseLeader()
+	}
 	return nil
 }
 
@@ -243,6 +246,9 @@ func (i *importer) checkServers() error {
 			free["file"] = append(free["file"], room(js.MaxStore, js.Store, js.ReservedStore))
 			free["memory"] = append(free["memory"], room(js.MaxMemory, js.Memory, js.ReservedMemory))
 		}
+	}
+	if err := i.checkClients(found, streams); err != nil {
+		return err
 	}
 	if i.again { // some streams already use their room; the server rejects one that does not fit
 		return nil

@@ -125,3 +125,6 @@ func (s Stream) Work() time.Duration {
 
 // stepTimeout is the timeout of a step that may process the whole stream.
 func (c *Client) stepTimeout(s Stream) time.Duration { return 3*c.Timeout + s.Work() }
+
+// NeedsPayload reports whether a server restores the stream only if each message fits its max_payload.
+func NeedsPayload(s Stream) bool { return newFormat(s.Server) }

@@ -75,6 +75,7 @@ func (d *deployment) checkout(req target.Request, v versions) state.Checkout {
 	c := state.Checkout{Text: req.Text, Replace: req.Replace, Strict: d.job.Work.State != nil, Undoes: v.undoes}
 	c.Same = bytes.Equal(policyfiles.Plain(req.Text), policyfiles.Plain(d.applied))
 	c.Reverts = func() bool { return contract.EnvironmentOf(req.Policy) != "" && d.records.Reverts(req.Policy) }
+	c.MovesUsers = func() bool { return v.movesUsers(d.was.Undone) }
 	if d.job.InFile {
 		c.File = d.job.File
 	}
@@ -160,7 +161,7 @@ func (r recorded) Conclude() error {
 	if d.job.Plan || r.Plan().OnlyRead {
 		return err
 	}
-	d.noteOtherFolders(r.Plan())
+	d.noteOtherFolders(r)
 	if r.req.Interim || r.wouldLoop() {
 		return err
 	}

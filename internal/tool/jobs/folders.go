@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -13,13 +14,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/tool/secrets"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
 // maxFolders is how many a target remembers. Some jobs have a new one in each run.
 const maxFolders = 16
 
-// chooseFolder gives a run without --out the folder of the last run that had one, and notes where this run delivers to.
+// chooseFolder gives a run without --out the one folder that earlier runs have named, and notes where this run delivers to.
 func (d *deployment) chooseFolder(req *target.Request) error {
 	was, err := d.records.Deployment()
 	if err != nil {
@@ -30,11 +32,10 @@ func (d *deployment) chooseFolder(req *target.Request) error {
 	if a.Work.State != nil {
 		use = target.ForCopies
 	}
-	usesDefault := func() bool {
-		onRecord := slices.ContainsFunc(was.Folders, func(f target.Folder) bool { return f.Use == target.ByDefault })
-		return a.Work.State == nil && (onRecord || hasUsersOf(req.Out, req.Policy))
-	}
-	if named := d.present(was.Folders, use); !a.OutNamed && len(named) > 0 && !usesDefault() {
+	named := d.present(was.Folders, target.ByFlag)
+	usesDefault := slices.ContainsFunc(was.Folders, func(f target.Folder) bool { return f.Use == target.ByDefault })
+	forgotten := !a.OutNamed && a.Work.State == nil && len(named) == 1
+	if forgotten && !usesDefault && !hasUsersOf(req.Out, req.Policy) {
 		a.OutNamed = true
 		req.Out = named[0]
 		fmt.Fprintf(req.Notes, "cotalctl: note: using --out %s, as an earlier run did\n", show.Arg(string(req.Out)))
@@ -110,16 +111,27 @@ func withFolders(earlier, now []target.Folder) (all []target.Folder) {
 
 // noteOtherFolders names the folders of earlier runs that lack what this run has written. It leaves them alone, because a run may replace
 // a credential for the very reason that its folder has leaked.
-func (d *deployment) noteOtherFolders(plan *apply.Plan) {
-	if len(plan.Written) == 0 {
-		return
+func (d *deployment) noteOtherFolders(r target.Rollout) {
+	plan := r.Plan()
+	holders := sync.OnceValue(r.Holders)
+	ended := slice.Group(plan.Logins.Ended, func(l apply.Login) string { return l.Key })
+	lacking := func(folder target.Out) (users []string) {
+		for _, c := range plan.Written {
+			there := folder.Path(filepath.Base(c.File))
+			if ended[c.Key] != nil || !secrets.SameLogin(holders()[c.User].File, there) {
+				users = append(users, c.User)
+			}
+		}
+		return users
 	}
-	users := apply.Names(slice.Map(plan.Written, func(c apply.Credential) string { return c.User }))
 	note := func(flag string, uses ...string) {
 		for _, folder := range d.present(d.was.Folders, uses...) {
-			if !slices.Contains(d.present(d.folders, uses...), folder) {
+			if slices.Contains(d.present(d.folders, uses...), folder) {
+				continue
+			}
+			if users := lacking(folder); len(users) > 0 {
 				plan.Warn(apply.Note, apply.KindPolicy, plan.Policy, fmt.Sprintf("%s lacks the new credentials of %s; if it is in use, apply again with %s %s",
-					show.Path(string(folder)), users, flag, show.Arg(string(folder))))
+					show.Path(string(folder)), apply.Names(users), flag, show.Arg(string(folder))))
 			}
 		}
 	}

@@ -54,10 +54,25 @@ func (v versions) undoes(has func(commit string) bool) bool {
 		return len(v.changes()) > 0
 	}
 	back := changesOf(v.applied(), v.lastKnown(has))
-	if back == nil {
-		return len(v.changes()) > 0
+	if back == nil { // whatever it removes may have come with such a commit
+		if slices.ContainsFunc(sorted.Values(v.changes()), func(line string) bool { return !strings.HasPrefix(line, apply.Add) }) {
+			return true
+		}
+		path, _ := v.records.Previous() // without one, nothing loads
+		previous, _ := matrix.LoadFile(path)
+		back = changesOf(v.applied(), previous)
 	}
 	return slices.ContainsFunc(sorted.Keys(back), func(digest string) bool { return v.changes()[digest] != "" })
+}
+
+// movesUsers reports whether the run adds or removes a user, apart from some changes.
+func (v versions) movesUsers(except []string) bool {
+	for digest, line := range v.changes() {
+		if _, excepted := slices.BinarySearch(except, digest); !excepted && strings.Fields(line)[1] == apply.KindUser {
+			return true
+		}
+	}
+	return false
 }
 
 // lastKnown returns the last policy that was applied from one of a checkout's commits, or nil.

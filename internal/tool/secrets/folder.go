@@ -89,6 +89,13 @@ func keepRenamed(folder, list string, want map[string][]byte) {
 	}
 }
 
+// SameLogin reports whether two files have a credential of the same key, or the same password.
+func SameLogin(a, b string) bool {
+	textA, errA := target.ReadFile(a)
+	textB, errB := target.ReadFile(b)
+	return errA == nil && errB == nil && loginIn(textA) == loginIn(textB)
+}
+
 // loginIn returns what stays of a credential's file when it is renewed.
 func loginIn(text []byte) string {
 	token, _ := jwt.ParseDecoratedJWT(text)

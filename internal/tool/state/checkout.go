@@ -26,6 +26,8 @@ type Checkout struct {
 	Strict bool
 	// Reverts reports whether it says the same as the version before the applied one, as after a commit for another environment. It may be nil.
 	Reverts func() bool
+	// MovesUsers reports whether it adds or removes a user, other than one of a change that --previous has undone. It may be nil.
+	MovesUsers func() bool
 	// Undoes reports whether it takes back a change that came with a commit which it lacks. If has is nil, any change counts.
 	Undoes func(has func(commit string) bool) bool
 }
@@ -130,6 +132,9 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 	case returns && p.Strict:
 		return was, "", refuseFile(p.File, errors.New("was replaced by --previous, --as-found or --replace, and has not changed since"),
 			"commit the policy that should be in force")
+	case returns && unchanged && p.MovesUsers != nil && p.MovesUsers():
+		return was, "", refuseFile(p.File, fmt.Errorf("%w: a version with other users was applied without a commit", target.ErrOutdated),
+			"pull, or commit the policy that should be in force")
 	case returns:
 		doubt = "undoes a version that was applied without a commit"
 	case assumed && !p.Same && p.undoes(false):

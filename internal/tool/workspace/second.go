@@ -137,7 +137,7 @@ type Start struct {
 	Kind, Name  string // such as policy and shop
 	Environment string
 	File        string // of a policy, or ""
-	// Instead returns the command that goes to a known deployment with these flags.
+	// Instead returns the command that goes to a known deployment with these flags. If it is nil, no run is refused.
 	Instead func(flags string) string
 }
 
@@ -153,7 +153,7 @@ func (w *Workspace) CheckFirst(s Start) error {
 			known = append(known, p)
 		}
 	}
-	chosen := w.named || w.State != nil || !w.isDir()
+	chosen := w.named || w.State != nil || !w.isDir() || s.Instead == nil
 	rivals := slice.Filter(known, func(p Place) bool {
 		return p.Flags() != w.place().Flags() && (s.Environment == "" || cmp.Or(p.Environment, s.Environment) == s.Environment)
 	})

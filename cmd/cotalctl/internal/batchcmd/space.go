@@ -57,6 +57,9 @@ func (r *batchRun) provisionSpace(l *batchLine, c *spacecmd.ProvisionSpaceCmd) {
 	changed := false
 	req, err := c.Fill(r.request(l.result.Space))
 	req.Creds, req.Fit = r.Creds, r.fit()
+	if _, absent := os.Stat(r.Dir); err == nil && absent != nil { // a search for each of many spaces would be slow
+		err = r.app.Work.CheckFirst(c.Start())
+	}
 	if err == nil {
 		err = r.shared.Edit(func(env *space.Env) (*space.Space, error) { return space.Open(env, req, space.ToProvision) }, func(s *space.Space) error {
 			change, err := jobs.Changer{PlanOnly: r.Plan, Replace: c.Replace}.Provisioning(r.app.Env(), s)

@@ -40,6 +40,12 @@ func (r *rollout) folderWith(l *login) target.Out {
 	return ""
 }
 
+// hasOtherFile reports whether this run's folder has another secret for a login's user.
+func (r *rollout) hasOtherFile(l *login) bool {
+	text, err := target.ReadFile(r.Out.Path(l.file()))
+	return err == nil && !l.matchesSecret(text)
+}
+
 // planCatchUp replaces a file of this run's folder that a run with another folder has outdated.
 func (r *planner) planCatchUp(l *login) {
 	if l.file() == "" || l.Secret != "" {

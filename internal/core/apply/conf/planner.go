@@ -21,6 +21,7 @@ type planner struct {
 	stored  []byte           // the record as it was read
 	deleted []*login         // logins deleted by hand since the last run
 	strays  map[string]entry // logins between the marks that are not on record, by id
+	missed  bool             // --replace goes on although the files lack a run
 	draft   draft
 	needs   map[string][]string // see [target.Stores.Needs]
 }

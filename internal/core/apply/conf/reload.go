@@ -127,7 +127,7 @@ func (r *rollout) Conclude() error {
 	if err := cmp.Or(r.checkServers(), r.rememberServers()); err != nil {
 		return err
 	}
-	return cmp.Or(r.settleSessions(), r.stores.Conclude(), r.proveCallout(), r.checkStranded())
+	return cmp.Or(r.settleSessions(), r.checkStranded(), r.stores.Conclude(), r.proveCallout())
 }
 
 // checkServers adds the servers that have loaded the policy to the plan, and fails if any has not.

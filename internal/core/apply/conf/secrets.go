@@ -108,9 +108,10 @@ func (r *planner) planFiles() error {
 			}
 		}
 		text, err := target.ReadFile(r.Out.Path(l.file()))
-		earlier := slices.Concat(l.Former, r.rec.Spent[l.User])
+		own := slices.Concat([]*login{l}, l.Former, r.rec.Spent[l.User])
 		wrote := func(e *login) bool { return e.User == l.User && e.matchesSecret(text) }
-		if !errors.Is(err, fs.ErrNotExist) && !wrote(l) && !slices.ContainsFunc(r.rec.Ended, wrote) && !slices.ContainsFunc(earlier, wrote) {
+		free := errors.Is(err, fs.ErrNotExist) || r.missed && slices.Contains(r.Folders, r.Out)
+		if !free && !slices.ContainsFunc(own, wrote) && !slices.ContainsFunc(r.rec.Ended, wrote) {
 			r.items = append(r.items, r.Out.Occupied(l.User))
 		} else if l.Since <= r.rec.Revision && slices.Contains(sorted.Values(r.plan.Logins.Renamed), l.profile()) {
 			r.say(apply.Add, apply.Change, l.User, "keeps its secret, and gets a copy of the file under the new name")

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -107,7 +108,9 @@ func (r *planner) checkCurrent() error {
 			r.Path, target.ErrOutdated, newest, r.Policy.Name), "use the newer files; if they are lost, apply your current policy with --replace")
 	}
 	r.rec.Revision = newest.other
-	r.warn(apply.Note, "the logins of the runs that these files lack end, and those that such a run has replaced work again")
+	r.missed = true
+	r.warn(apply.Note, "the logins of the runs that these files lack end; one that they have replaced works again unless "+show.Name(string(r.Out))+
+		" shows that")
 	return nil
 }
 

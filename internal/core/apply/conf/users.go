@@ -170,6 +170,8 @@ func (r *planner) planUser(u contract.User, l *login) error {
 		return refusal(u.Pos, "user "+u.Name+" keeps its own key, which apply cannot renew", "write the user's new public key as key")
 	case named || all && u.Key == "":
 		reason = "--renew"
+	case r.missed && r.hasOtherFile(l):
+		reason = "a run that these files lack has replaced it"
 	default:
 		if l.Sum != "" && !maps.Equal(u.Values, l.Values) {
 			r.say(apply.Look, apply.Change, u.Name, "its parameters changed: it gets new grants and keeps its login")

@@ -83,13 +83,14 @@ const abandonedAfter = 24 * time.Hour
 
 // Prune deletes old backups and returns their ids. It keeps m and the newest complete ones before it, keep backups in all. It counts and
 // deletes only backups signed by m's operator, so an attacker's backups cannot push out real ones. It also deletes abandoned parts.
-// It keeps the last backup before a loss of the streams, and calls spared with its id.
+// It keeps the last backup before a loss of the streams, and calls spared with its id. The next one stays too, to show the loss.
 func Prune(ctx context.Context, s Store, m Manifest, keep int, spared func(id string)) (dropped []string, err error) {
 	ids, err := named(ctx, s, m.Space, idForm())
 	if err != nil {
 		return nil, err
 	}
 	later := m
+	var doomed []string
 	for _, id := range slices.Backward(ids) {
 		if id >= m.ID {
 			continue
@@ -118,12 +119,19 @@ func Prune(ctx context.Context, s Store, m Manifest, keep int, spared func(id st
 				later = old.Manifest
 			}
 			continue
-		case old.Manifest.completeIn(files) && later.hasLost(old.Manifest):
+		case !old.Manifest.completeIn(files):
+		case later.hasLost(old.Manifest):
+			doomed = slices.DeleteFunc(doomed, func(id string) bool { return id == later.ID })
 			later = old.Manifest
 			spared(id)
 			continue
+		default:
+			later = old.Manifest
 		}
-		if err := drop(ctx, s, folder); err != nil {
+		doomed = append(doomed, id)
+	}
+	for _, id := range doomed {
+		if err := drop(ctx, s, path.Join(m.Space, id)); err != nil {
 			return dropped, err
 		}
 		dropped = append(dropped, id)

@@ -1,0 +1,61 @@
+package space
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// checkClients compares the servers with what the run itself and the space's clients need of a connection.
+func (i *importer) checkClients(found *doctor.Snapshot, streams []snapshot.Stream) error {
+	const ownConnections = 2 // beyond those of the plan
+	if !i.servers.external() {
+		return nil
+	}
+	var webSocket, mqtt, leaf bool
+	payload := math.MaxInt
+	for _, answer := range found.Varz.Answers {
+		varz := answer.Data
+		if varz == nil {
+			return nil // the doctor reports that server
+		}
+		if varz.MaxConnections > 0 && varz.MaxConnections-varz.Connections < ownConnections {
+			return exit.Refused(fmt.Errorf("server %s has %d of at most %d connections, and the run needs %d more", answer.Server.Name,
+				varz.Connections, varz.MaxConnections, ownConnections), "raise max_connections")
+		}
+		payload = min(payload, varz.MaxPayload)
+		webSocket = webSocket || varz.WebSocketPort == nil || *varz.WebSocketPort != 0
+		mqtt = mqtt || varz.MQTTPort != 0
+		leaf = leaf || varz.LeafPort != 0
+	}
+	for _, lack := range lackedListeners(i.contract, i.name, webSocket, mqtt, leaf) {
+		i.servers.say("warning: " + lack + " to broker config, or its clients cannot connect")
+	}
+	return i.checkPayload(streams, payload)
+}
+
+// checkPayload refuses a stream that is sure to have a message above the servers' max_payload, and warns of those that may have one.
+func (i *importer) checkPayload(streams []snapshot.Stream, limit int) error {
+	const overhead = 4 << 10 // of a stored message, at most
+	source := i.Bundle.MaxPayload()
+	var unknown []string
+	for _, s := range streams {
+		switch {
+		case !snapshot.NeedsPayload(s) || s.State.Messages == 0:
+		case s.State.Bytes/s.State.Messages > uint64(limit)+overhead:
+			return exit.Refused(fmt.Errorf("stream %s has messages above the servers' max_payload of %d", s.Name, limit),
+				"raise it to that of the servers that the space comes from")
+		case source > limit && s.State.Bytes > uint64(limit):
+			unknown = append(unknown, s.Name)
+		}
+	}
+	if len(unknown) > 0 {
+		i.servers.say(fmt.Sprintf("warning: max_payload was %d and is %d here, so the run fails with the space shut if %s has a larger message",
+			source, limit, apply.Names(unknown)))
+	}
+	return nil
+}
