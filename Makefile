@@ -115,6 +115,7 @@ soak-seeds:
 	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChangeContract$$' $(SEEDED)/change -changes 1000 -keep-going
 	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestWriters$$' -v -parallel 10 $(SEEDED)/writers \
 		-worlds 8 -drawn 40 -histories 25
+	$(GO) test -tags integration -timeout 6h -run '^TestSlips$$' $(SEEDED)/slips -seed $(SEED) -histories 500
 
 soak-load:
 	GO="$(GO)" .ci/soak-load $(ROUNDS) $(INTEGRATION)

@@ -186,8 +186,12 @@ func Join(d *Dir, space string, b *Bundle, note *Restoring, now time.Time) error
 			return err
 		}
 	}
+	roster, err := d.Roster(space)
+	if err != nil {
+		return err
+	}
 	for _, id := range sorted.Keys(b.Accounts) {
-		if err := d.unpackAccount(space, id, b.Accounts[id], note.Keep); err != nil {
+		if err := d.unpackAccount(space, id, b.Accounts[id], note.Keep, roster); err != nil {
 			return err
 		}
 	}
@@ -259,7 +263,7 @@ func (d *Dir) joinFolder(space string, b *Bundle, keep bool, now time.Time) erro
 	return d.remove(gone...)
 }
 
-func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
+func (d *Dir) unpackAccount(space, id, token string, keep bool, roster *Roster) error {
 	other := token
 	had, err := d.Account(space, id)
 	switch {
@@ -275,12 +279,14 @@ func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
 	if err != nil {
 		return err
 	}
+	var overdue jwt.RevocationList
 	if had != nil {
 		current, err := jwt.DecodeAccountClaims(token)
 		if err != nil {
 			return err
 		}
 		c.Revocations = had.withoutCovered(c.Revocations, current.Revocations)
+		overdue = roster.overdue(current)
 	}
 	next, err := tokenEntries(token)
 	if err == nil {
@@ -290,6 +296,7 @@ func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
 		return err
 	}
 	next.revoke(c.Revocations)
+	next.revoke(overdue)
 	if token, err = d.signEntries(next.revised(revisionOf(token)), time.Unix(newest(token, other), 0)); err != nil {
 		return err
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -175,8 +177,8 @@ func joinRosters(leader *Roster, other Roster, now time.Time) error {
 	}
 	known := latestOf(leader.Records())
 	isNews := func(i Issued) bool { return !known.covers(i) && !i.Expired(now) }
-	endedHere := latestOf(leader.Ended)
-	endedThere := latestOf(other.Ended)
+	endedHere := leader.hasEnded()
+	endedThere := other.hasEnded()
 	byKey := map[string]*Member{} // a profile may have been renamed
 	for _, m := range sorted.Values(leader.Users) {
 		byKey[m.Newest().User] = m
@@ -185,14 +187,16 @@ func joinRosters(leader *Roster, other Roster, now time.Time) error {
 		theirs := other.Users[name]
 		newest := theirs.Newest()
 		switch own := cmp.Or(leader.Users[name], byKey[newest.User]); {
+		case endedHere(newest):
+			leader.Ended = append(leader.Ended, slice.Filter(theirs.Issued, isNews)...)
 		case own == nil && (isNews(newest) || theirs.Revoked):
 			leader.Users[name] = theirs
-		case own == nil || endedHere.covers(newest):
-		case leader.Users[name] != nil && endedThere.covers(own.Newest()): // the other side has replaced it
+		case own == nil:
+		case leader.Users[name] != nil && endedThere(own.Newest()): // the other side has replaced it
 			leader.End(name)
 			leader.Users[name] = theirs
 		default:
-			own.Revoked = own.Revoked || theirs.Revoked && newest.User == own.Newest().User && !newest.Expired(now)
+			own.Revoked = own.Revoked || theirs.Revoked && !newest.Expired(now)
 			current := own.Newest()
 			for _, i := range append(slice.Filter(theirs.Issued, isNews), current) {
 				own.Add(i)
@@ -201,4 +205,31 @@ func joinRosters(leader *Roster, other Roster, now time.Time) error {
 	}
 	leader.Ended = append(leader.Ended, slice.Filter(other.Ended, isNews)...)
 	return nil
+}
+
+// hasEnded returns whether the roster has ended a credential, or its key for good: the other side may have renewed that since.
+func (r *Roster) hasEnded() func(Issued) bool {
+	ended := latestOf(r.Ended)
+	spent := slice.Group(r.Ended, func(i Issued) string { return i.User })
+	for _, m := range r.Users {
+		delete(spent, m.Newest().User)
+	}
+	return func(i Issued) bool { return ended.covers(i) || spent[i.User] != nil }
+}
+
+// overdue returns the revocations that an account lacks for a joined roster. One side may have renewed a user whom the other has revoked.
+func (r *Roster) overdue(c *jwt.AccountClaims) jwt.RevocationList {
+	ended := slice.Filter(r.Ended, func(i Issued) bool { return r.Leaving[i.Name] == nil })
+	for _, m := range sorted.Values(r.Users) {
+		if m.Revoked {
+			ended = append(ended, m.Issued...)
+		}
+	}
+	due := jwt.RevocationList{}
+	for _, i := range ended {
+		if at := time.Unix(i.IssuedAt, 0); c.SigningKeys.Contains(i.Issuer) && !c.Revocations.IsRevoked(i.User, at) {
+			due.Revoke(i.User, at)
+		}
+	}
+	return due
 }

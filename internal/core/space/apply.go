@@ -46,6 +46,7 @@ type Rollout struct {
 	newKeys []nkeys.KeyPair
 	system  *systemEdit
 	stores  *target.Stores
+	gap     keydir.Gap
 	revoked map[string]bool // the credentials of listed users that were revoked by hand before the plan
 }
 
@@ -197,6 +198,7 @@ func (r *Rollout) checkHistory() error {
 		return err
 	}
 	gap, err := s.dir.Gap(s.name)
+	r.gap = gap
 	if gap.Open(s.env.Now()) {
 		r.plan.Warn(apply.Note, apply.KindPolicy, s.name, describeGap(gap)+", even if their users are not listed")
 	}

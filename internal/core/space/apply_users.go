@@ -94,6 +94,7 @@ func (r *Rollout) planUsers() error {
 	}
 	r.planner.RenameUsers(r.planner.Roster)
 	r.planner.KeepUnrevoked()
+	r.planner.RecoverUsers(r.gap)
 	err := r.planner.PlanUsers()
 	r.s.edit.outdated = r.planner.Revoke
 	return err

@@ -25,7 +25,9 @@ func (i *importer) chooseLeader() error {
 		return err
 	}
 	sameText := l.Own.SameText(i.Bundle)
-	laterText := !sameText && i.editedSinceBackup()
+	log, _ := changelog.Read(logFolder(i.dir, i.name)) // it has what could be read
+	i.noteMissed(log, l.Own)
+	laterText := !sameText && i.editedSinceBackup(log)
 	ahead := l.Ahead || laterText
 	switch {
 	case ahead && l.Behind:
@@ -40,9 +42,29 @@ func (i *importer) chooseLeader() error {
 	return cmp.Or(err, l.Own.CheckJoin(i.Bundle, now))
 }
 
+// noteMissed names the users whom a copy has revoked without knowing all their keys. The log does not say whether a file or a name was meant.
+func (i *importer) noteMissed(log *changelog.Log, own *keydir.Bundle) {
+	revoked := map[string]bool{}
+	for _, e := range log.Entries {
+		for _, login := range e.Ended {
+			revoked[login.Name] = e.At().After(i.backup.Manifest.Began)
+		}
+	}
+	known := slice.Group(own.Credentials(i.env.Now()), func(c keydir.Issued) string { return c.User })
+	var names []string
+	for _, c := range i.Bundle.Credentials(i.env.Now()) {
+		if name := namedLogin(i.contract, c).Name; revoked[name] && known[c.User] == nil {
+			names = append(names, name)
+		}
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(i.env.Notes, "cotalctl: warning: the backup has keys of %s that the directory did not know when it revoked others; "+
+			"to end those too, revoke the names again afterwards\n", apply.Names(sorted.Set(names)))
+	}
+}
+
 // editedSinceBackup reports whether the directory has got another policy or contract after the backup, other than by a restore.
-func (i *importer) editedSinceBackup() bool {
-	log, _ := changelog.Read(logFolder(i.dir, i.name)) // it has what could be read
+func (i *importer) editedSinceBackup(log *changelog.Log) bool {
 	version := ""
 	for _, e := range log.Entries {
 		newPolicy := e.Event == changelog.Apply && e.Replaces != changelog.Digest(e.Policy)

@@ -27,6 +27,8 @@ type Place struct {
 	Target
 	Dir         string `json:",omitempty"` // a space directory, or the file of a shared state
 	Environment string `json:",omitempty"`
+
+	ofContract bool
 }
 
 // Flags returns those flags, each after a space.
@@ -47,13 +49,11 @@ func (p *Place) holds(name string) bool {
 		return false
 	}
 	records := target.State{Home: home, Policy: name}
-	for _, file := range []string{"policy.yaml", "space.yaml"} {
-		if _, err := os.Stat(records.Path(file)); err == nil {
-			p.Environment = records.Environment()
-			return true
-		}
-	}
-	return false
+	text, _ := records.AppliedText() // a run on that place reports the error
+	_, absent := os.Stat(records.Path("space.yaml"))
+	p.ofContract = text == nil && absent == nil
+	p.Environment = records.Environment()
+	return text != nil || p.ofContract
 }
 
 // Deployments finds those of a policy or space: what this user has applied from one of the folders, what lies up to two levels below
@@ -155,7 +155,9 @@ func (w *Workspace) CheckFirst(s Start) error {
 	}
 	chosen := w.named || w.State != nil || !w.isDir() || s.Instead == nil
 	rivals := slice.Filter(known, func(p Place) bool {
-		return p.Flags() != w.place().Flags() && (s.Environment == "" || cmp.Or(p.Environment, s.Environment) == s.Environment)
+		namesake := s.File != "" && p.ofContract
+		sameEnvironment := s.Environment == "" || cmp.Or(p.Environment, s.Environment) == s.Environment
+		return p.Flags() != w.place().Flags() && sameEnvironment && !namesake
 	})
 	if len(rivals) == 0 && !chosen { // whoever keeps one environment in a configuration or a store does not mean a directory for the next
 		rivals = slice.Filter(known, func(p Place) bool { return p.Dir == "" })
@@ -226,6 +228,9 @@ func (w *Workspace) Trace(s Start) {
 		return
 	}
 	t := traced{Place: w.place()}
+	if files.Inside(os.TempDir(), t.Dir) && !files.Inside(os.TempDir(), Absolute(folder)) { // a trial
+		return
+	}
 	t.Environment = s.Environment
 	t.Earlier = slice.Filter(traces(s.Name, folder), func(p Place) bool { return p.Flags() != t.Flags() })
 	t.Earlier = t.Earlier[:min(len(t.Earlier), most)]

@@ -6,8 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -33,7 +38,47 @@ func credentialIn(path string) (keydir.Issued, error) {
 	return credential.Credential(path)
 }
 
-// checkFiles refuses to overwrite a file unless it holds an expired credential, or one on the roster (the list of what apply issued).
+// RecoverUsers puts the credentials that a lost run has delivered during a gap back on the roster. Call it before PlanUsers.
+func (r *Planner) RecoverUsers(gap keydir.Gap) {
+	if !gap.Open(r.Req.Now()) || r.Req.Checking {
+		return
+	}
+	known := slice.Group(slices.Concat(r.Roster.Records(), r.Issued), func(i keydir.Issued) string { return i.User })
+	for _, u := range r.Req.Policy.Users {
+		i, err := credentialIn(r.fileOf(u))
+		ours := err == nil && r.Accounts[i.Account] != nil && i.Profile == u.Name // a file has only the user's name
+		m := r.Roster.Users[u.Name]
+		outdated := i.IssuedAt < gap.From || m != nil && (m.Revoked || i.IssuedAt < m.Newest().IssuedAt)
+		if !ours || outdated || known[i.User] != nil {
+			continue
+		}
+		said := "its file has a key from after the backup, which is taken on record"
+		if m != nil {
+			r.Roster.End(u.Name)
+			said += "; the earlier key is revoked"
+		}
+		i.Profile = u.Profile
+		i.Name = u.Name
+		text, _ := target.ReadFile(r.fileOf(u)) // without a seed, the credential is replaced
+		r.Roster.Users[u.Name] = &keydir.Member{Seed: seedIn(text), Values: u.Values, Issued: []keydir.Issued{i}, RenewAt: i.Expires,
+			Digest: Digest(nil)} // it is renewed, because it may be from another policy
+		r.Plan.Warn(apply.Change, apply.KindUser, u.Name, said)
+	}
+}
+
+// seedIn returns the raw seed of a credential file, or nil.
+func seedIn(text []byte) []byte {
+	key, err := jwt.ParseDecoratedUserNKey(text)
+	if err != nil {
+		return nil
+	}
+	defer key.Wipe()
+	seed, _ := key.Seed() // it was made from one
+	_, raw, _ := nkeys.DecodeSeed(seed)
+	return raw
+}
+
+// checkFiles refuses to overwrite a file unless it holds an expired or revoked credential, or one on the roster.
 func (r *Planner) checkFiles() error {
 	if len(r.due) == 0 || r.Req.Checking {
 		return nil
@@ -57,7 +102,8 @@ func (r *Planner) checkFiles() error {
 			}
 		}
 		i, err := credentialIn(r.fileOf(u))
-		if errors.Is(err, fs.ErrNotExist) || err == nil && (ours[[2]string{i.Account, i.User}] || i.Expires < r.Req.Now().Unix()) {
+		spent := i.Expires < r.Req.Now().Unix() || r.Accounts[i.Account].Revokes(i)
+		if errors.Is(err, fs.ErrNotExist) || err == nil && (ours[[2]string{i.Account, i.User}] || spent) {
 			continue
 		}
 		refused = append(refused, r.Req.Out.Occupied(u.Name))

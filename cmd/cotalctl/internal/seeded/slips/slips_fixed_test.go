@@ -3,11 +3,8 @@
 package slips
 
 import (
-	"flag"
 	"testing"
 )
-
-var knownFaults = flag.Bool("known-faults", false, "TestRestoreIntoCopy also runs the cases that are known to fail")
 
 // TestRestoreIntoCopy has short histories that few seeds draw.
 func TestRestoreIntoCopy(t *testing.T) {
@@ -25,20 +22,16 @@ func TestRestoreIntoCopy(t *testing.T) {
 		name                              string
 		beforeBackup, afterBackup, inCopy steps
 		keepsFolders                      bool
-		fails                             bool // TODO(#99)
 	}{
 		{name: "both sides mint", beforeBackup: steps{(*world).mint}, inCopy: steps{(*world).mint}},
 		{name: "the copy revokes a replaced key", beforeBackup: steps{renewAnn}, inCopy: steps{revokeAnn}},
-		{name: "the copy renews a revoked user", beforeBackup: steps{revokeAnn}, inCopy: steps{nextSecond, apply}, fails: true},
-		{name: "the copy renews a replaced key", beforeBackup: steps{renewAnn}, inCopy: steps{nextSecond, apply}, fails: true},
-		{name: "the copy adds a revoked user", beforeBackup: steps{listEve, apply, revokeEve}, inCopy: steps{apply}, fails: true},
-		{name: "a user has joined in the gap", afterBackup: steps{listEve, apply}, keepsFolders: true, fails: true},
-		{name: "a user was renewed in the gap", afterBackup: steps{renewAnn}, keepsFolders: true, fails: true},
+		{name: "the copy renews a revoked user", beforeBackup: steps{revokeAnn}, inCopy: steps{nextSecond, apply}},
+		{name: "the copy renews a replaced key", beforeBackup: steps{renewAnn}, inCopy: steps{nextSecond, apply}},
+		{name: "the copy adds a revoked user", beforeBackup: steps{listEve, apply, revokeEve}, inCopy: steps{apply}},
+		{name: "a user has joined in the gap", afterBackup: steps{listEve, apply}, keepsFolders: true},
+		{name: "a user was renewed in the gap", afterBackup: steps{renewAnn}, keepsFolders: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.fails && !*knownFaults {
-				t.Skip("known to fail; run it with -known-faults")
-			}
 			w := newWorld(t, "dir", 1)
 			play := func(all steps) {
 				for _, step := range all {

@@ -87,6 +87,7 @@ func (w *world) receive(user, file string) {
 			w.mark(recorded, func(c credential) bool { return c.file == file })
 		}
 		key := natstest.Must(nkeys.ParseDecoratedNKey([]byte(text)))(w)
+		w.recoverKey(user, natstest.Must(key.PublicKey())(w))
 		i = len(w.credentials)
 		w.credentials = append(w.credentials, credential{user, natstest.Must(key.PublicKey())(w), file, text, rig.LoginOf(w, file)})
 	}
@@ -98,6 +99,19 @@ func (w *world) receive(user, file string) {
 		w.Fatalf("the job has left a revoked credential in %s", file)
 	default:
 		w.status[i] = valid
+	}
+}
+
+// recoverKey is for a new file with a key from the gap. The job has taken that key on record, and so must end the one that it replaced.
+func (w *world) recoverKey(user, key string) {
+	var seen []status
+	for i, c := range w.credentials {
+		if c.key == key {
+			seen = append(seen, w.status[i])
+		}
+	}
+	if len(seen) > 0 && slices.Max(seen) == unrecorded {
+		w.mark(ended, func(c credential) bool { return c.user == user })
 	}
 }
 
