@@ -162,6 +162,11 @@ func (c *spaceRestoreCmd) find(a *app.App, store backup.Store, name string, iden
 	ids, err := backup.List(a.Ctx, store, name)
 	slices.Reverse(ids)
 	others := slices.DeleteFunc(append([]string{}, ids...), func(id string) bool { return id == m.ID })
+	if c.ID == "" {
+		if id := backup.BeforeLoss(a.Ctx, store, m, others); id != "" {
+			fmt.Fprintf(a.Stderr, "cotalctl: warning: the servers seem to have lost the streams of space %s before this backup; --id %s has them\n", name, id)
+		}
+	}
 	return &restoration{m, int64(a.Now().Sub(m.Began).Seconds()), others, []provision.Action{}, false, r}, err
 }
 

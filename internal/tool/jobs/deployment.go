@@ -165,6 +165,10 @@ func (r recorded) Conclude() error {
 	if r.req.Interim || r.wouldLoop() {
 		return err
 	}
+	if shared := d.job.Work.State; shared != nil && !r.Plan().Applied { // fetching copies must need no write access
+		shared.SetCommit(d.records.Policy, d.next.Commit)
+		return err
+	}
 	d.next.Undone = slice.Filter(d.next.Undone, func(digest string) bool { return d.back[digest] == "" })
 	stored, _ := d.records.AppliedText() // the plan has read it
 	if unwritten := d.write(stored); unwritten != nil {

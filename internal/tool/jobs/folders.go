@@ -48,6 +48,7 @@ func (d *deployment) chooseFolder(req *target.Request) error {
 	case a.Work.State == nil:
 		d.deliverTo(string(req.Out), target.ByDefault)
 	}
+	req.Folders = append(req.Folders, d.present(d.folders, target.ForCopies)...)
 	if a.Manifests != "" {
 		d.deliverTo(a.Manifests, target.ForManifests)
 	}

@@ -151,6 +151,7 @@ func (r *rollout) checkServers() error {
 			textfmt.Count(max(len(r.servers), r.Servers), "server"), strings.Join(lacking, ", "))
 		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
 		if stranger := r.stranger(); stranger != "" {
+			what += r.changedAnyway()
 			hint = "check --server and --conf: " + stranger + " has none of this policy's logins, so it may belong to another deployment; " +
 				"only if it is a server of this one, " + hint
 		}
@@ -171,6 +172,17 @@ func (r *rollout) checkServers() error {
 	}
 	r.plan.Warn(apply.Unmet, apply.KindPolicy, r.Policy.Name, what)
 	return exit.Refused(errors.New(what), hint)
+}
+
+// changedAnyway says what a run has done that has asked the wrong server.
+func (r *rollout) changedAnyway() string {
+	switch {
+	case r.change == nil || !r.plan.Applied:
+		return ""
+	case r.signal(0):
+		return "; " + r.Path + " has the change, and the server of its pid_file was told to reload"
+	}
+	return "; " + r.Path + " has the change"
 }
 
 // stranger returns the URL of a server that the user has named, and that lacks even the login which earlier runs have used, or "".

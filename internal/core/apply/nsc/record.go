@@ -30,6 +30,7 @@ type record struct {
 	Servers    census.Memory       `json:"servers,omitzero"`
 	FormerTags map[string][]string `json:"former_tags,omitempty"` // see [jwtplan.Planner]
 	Revision   revision            `json:"revision,omitzero"`
+	Gaps       map[string]gap      `json:"gaps,omitempty"` // by profile
 	keydir.Roster
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
@@ -69,9 +70,10 @@ func (r *rollout) planRevision() error {
 			target.ErrOutdated, r.state.Policy), "use that copy; if it is lost, apply your current policy with --replace")
 	}
 	r.rec.Revision = own
-	if missed {
+	if missed && !r.Req.Checking {
+		r.beginGap()
 		r.rec.Revision = newest
-		r.Plan().Warn(apply.Note, apply.KindPolicy, r.state.Policy, "another copy of the store has applied it since, and the credentials that it "+
+		r.Plan().Warn(apply.Change, apply.KindPolicy, r.state.Policy, "another copy of the store has applied it since, and the credentials that it "+
 			"has issued may stay valid: see cotalctl explain apply#after-restoring-a-backup")
 	}
 	for _, a := range r.accounts {
@@ -99,4 +101,32 @@ func (r *rollout) recordRevision() {
 			r.rec.Revision = rev
 		}
 	}
+}
+
+// gap says that a profile may have credentials from another copy of the store, which are not on record.
+type gap struct {
+	Key   string `json:"key"`   // that has signed them; "" for full credentials
+	Until int64  `json:"until"` // they have expired by then
+}
+
+func (r *rollout) beginGap() {
+	r.rec.Gaps = map[string]gap{}
+	for _, p := range slices.Concat(apply.Profiles(r.Old), apply.Profiles(r.Req.Policy)) {
+		until := max(r.rec.Gaps[p.Name].Until, r.Req.Now().Add(p.Lifetime.Default).Unix())
+		r.rec.Gaps[p.Name] = gap{Key: r.rec.Keys[p.Name], Until: until}
+	}
+}
+
+// checkGap fails after a run that has locked out users who may have such a credential.
+func (r *rollout) checkGap() error {
+	doubtful := slice.Filter(sorted.Set(r.LockedOut), func(user string) bool {
+		profile, _, _ := strings.Cut(user, ".")
+		g := r.rec.Gaps[profile]
+		return g.Key == r.rec.Keys[profile] && g.Until > r.Req.Now().Unix()
+	})
+	if len(doubtful) == 0 || !r.Plan().Applied {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("the recorded credentials of %s are revoked, but another copy of the store may have issued more", apply.Names(doubtful)),
+		"replace the profile's signing key: see cotalctl explain apply#after-restoring-a-backup")
 }

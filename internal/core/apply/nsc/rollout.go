@@ -132,7 +132,7 @@ func (r *rollout) planRecord() error {
 	if r.rec.Unfinished {
 		r.Plan().Warn(apply.Repair, apply.KindPolicy, r.state.Policy, "the last run did not finish")
 	}
-	if !r.Plan().Pending() && (len(r.Diff) > 0 || r.Old == nil) {
+	if !r.Plan().Pending() && (len(r.Diff)+len(r.LockedOut) > 0 || r.Old == nil) {
 		r.Plan().Warn(apply.Change, apply.KindPolicy, r.state.Policy, "only the store's copy of the policy changes")
 	}
 	return nil
@@ -259,5 +259,5 @@ func (r *rollout) Conclude() error {
 	if err := cmp.Or(r.proveInForce("policy", "apply"), r.proveCallout(), r.storesErr, r.concludeAdoptions()); err != nil {
 		return err
 	}
-	return r.stores.Conclude()
+	return cmp.Or(r.stores.Conclude(), r.checkGap())
 }

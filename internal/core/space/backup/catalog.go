@@ -191,3 +191,19 @@ func (m Manifest) hasLost(earlier Manifest) bool {
 	}
 	return lost > all/2
 }
+
+// BeforeLoss returns the last of some earlier backups, given with the newest first, after which the streams seem lost, or "".
+func BeforeLoss(ctx context.Context, s Store, m Manifest, earlier []string) string {
+	const most = 64 // each is a request
+	for _, id := range earlier[:min(len(earlier), most)] {
+		old, err := Find(ctx, s, m.Space, id)
+		if err != nil || old.Manifest.Operator != m.Operator {
+			continue
+		}
+		if m.hasLost(old.Manifest) {
+			return id
+		}
+		m = old.Manifest
+	}
+	return ""
+}
