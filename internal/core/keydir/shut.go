@@ -139,7 +139,7 @@ func (d *Dir) Reopen(a *Account, held []string, now time.Time) (string, error) {
 
 // Redate signs an account again as it is, with a later date, and stores the result.
 func (d *Dir) Redate(a *Account, now time.Time) (string, error) {
-	token, err := d.signAgain(a.JWT, nil, later(now, a.Claims.IssuedAt))
+	token, err := d.signAgain(a.JWT, later(now, a.Claims.IssuedAt))
 	if err == nil {
 		err = d.writeMerged(a, a.follow(nil))
 	}
@@ -149,12 +149,11 @@ func (d *Dir) Redate(a *Account, now time.Time) (string, error) {
 	return token, err
 }
 
-// signAgain signs an account's claims with this operator, adding the revocations in revoked. Unknown claims are preserved.
-func (d *Dir) signAgain(token string, revoked jwt.RevocationList, at time.Time) (string, error) {
+// signAgain signs an account's claims with this operator. Unknown claims are preserved.
+func (d *Dir) signAgain(token string, at time.Time) (string, error) {
 	all, err := tokenEntries(token)
 	if err != nil {
 		return "", err
 	}
-	all.revoke(revoked)
 	return d.signEntries(all.revised(revisionOf(token)), at)
 }

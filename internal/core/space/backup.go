@@ -257,7 +257,7 @@ func (s *Space) listed(streams []snapshot.Stream) []backup.Stream {
 				"a memory stream\n", stream.State.Messages, stream.Name, stream.Server)
 		}
 		out = append(out, backup.Stream{Name: stream.Name, Messages: state.Messages, Bytes: state.Bytes, FirstSeq: state.FirstSeq,
-			LastSeq: state.LastSeq, Durables: len(stream.Durables)})
+			LastSeq: state.LastSeq, Durables: len(stream.Durables), InMemory: stream.Settings().Storage == "memory"})
 	}
 	return out
 }

@@ -57,7 +57,7 @@ func (d *deployment) admit(req target.Request) error {
 	var err error
 	d.next.Commit, d.warning, err = c.Follow(req.Context, d.lastCommit())
 	if !c.Same {
-		d.noteUndone(v, req.Kept != "")
+		d.noteUndone(v, req.Kept != "" || req.Replace && d.next.Commit.Left != nil)
 	}
 	return unlessPlanned(err, d.job.Plan, req.Notes)
 }
@@ -111,7 +111,7 @@ func (d *deployment) noteUndone(v versions, goesBack bool) {
 		}
 	}
 	if len(d.back) > 0 {
-		d.warning = "brings back what --previous or --as-found has undone: " + apply.Names(sorted.Set(sorted.Values(d.back)))
+		d.warning = "brings back what --previous, --as-found or --replace has undone: " + apply.Names(sorted.Set(sorted.Values(d.back)))
 	}
 	if goesBack {
 		d.next.Undone = sorted.Set(d.was.Undone, sorted.Keys(changesOf(v.next, v.applied())))

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -115,7 +116,10 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 		return p.departing(was), "", p.checkCommitted()
 	}
 	follows, unchanged := p.compare(was)
-	older := !follows && p.isOlder(was)
+	newest := cmp.Or(was.Left, &was)
+	skipped := was.Left != nil && p.id != was.ID && p.id != newest.ID && p.isOlder(*newest)
+	follows = follows && !skipped
+	older := skipped || !follows && p.isOlder(was)
 	assumed := !follows && !older && p.shallow // by its date
 	stale := !follows && !assumed
 	returns := follows && was.Departed && p.edited == "" && (unchanged || p.Reverts != nil && p.Reverts())
@@ -125,7 +129,7 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 		return was, "", nil
 	case stale && (p.Strict || p.undoes(older)):
 		return was, "", exit.Refused(fmt.Errorf("this checkout %w: %s was last applied from commit %.12s, which it lacks; nothing was changed",
-			target.ErrOutdated, show.Path(p.File), was.ID),
+			target.ErrOutdated, show.Path(p.File), newest.ID),
 			"pull; if you mean to go back, or that commit was changed on its way here,"+replaceHint[1:])
 	case older:
 		return was, "", nil
@@ -149,6 +153,9 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 			next.Behind = slice.AppendNew(next.Behind, id)
 		}
 		next.Behind = next.Behind[:min(len(next.Behind), maxBehind)]
+	}
+	if older {
+		next.Left = newest
 	}
 	next.Departed = p.edited != ""
 	return next, doubt, nil

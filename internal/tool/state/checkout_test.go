@@ -26,6 +26,7 @@ type repository struct {
 	clock    int // seconds
 	applied  string
 	previous string
+	replace  bool
 	played   []string
 }
 
@@ -56,7 +57,8 @@ func (r *repository) commit(name, text string) {
 }
 
 func (r *repository) follow(file, text string) error {
-	c := Checkout{File: file, Text: []byte(text), Same: text == r.applied, Strict: r.strict, Undoes: func(func(string) bool) bool { return true }}
+	c := Checkout{File: file, Text: []byte(text), Same: text == r.applied, Strict: r.strict, Replace: r.replace,
+		Undoes: func(func(string) bool) bool { return true }}
 	next, _, err := c.Follow(r.t.Context(), r.record)
 	if err == nil {
 		r.record = next
@@ -88,6 +90,7 @@ func (r *repository) apply() string {
 //	a capital letter   commit that text of the policy
 //	other              commit another file
 //	apply, previous    as the command, without and with --previous
+//	replace            apply with --replace
 //	git's arguments
 func (r *repository) play(steps string) (results []string) {
 	r.played = append(r.played, steps)
@@ -99,6 +102,10 @@ func (r *repository) play(steps string) (results []string) {
 			r.commit("other", fmt.Sprint(r.clock))
 		case step == "apply":
 			results = append(results, r.apply())
+		case step == "replace":
+			r.replace = true
+			results = append(results, r.apply())
+			r.replace = false
 		case step == "previous":
 			must.OK(r.follow("", r.previous))
 			r.applied, r.previous = r.previous, r.applied
@@ -131,6 +138,9 @@ func TestAcceptFollowsHistories(t *testing.T) {
 		"squash after previous":     {topic + "previous, " + squash + "apply, other, apply, C, apply", "applied replaced replaced applied"},
 		"rebase after previous":     {topic + "previous, " + rebase + "apply, C, apply", "applied replaced applied"},
 		"previous after squash":     {topic + squash + "apply, previous, apply, switch topic, apply", "applied unchanged replaced old"},
+		"retry after a rollback": {"B, apply, C, apply, checkout main~2, replace, apply, checkout main~1, apply, switch main, apply",
+			"applied applied applied unchanged old applied"},
+		"new history after a rollback": {"B, apply, reset --hard main~1, replace, C, apply", "applied applied applied"},
 		"branch after a revert": {topic + squash + "C, apply, B, apply, switch topic, apply, checkout main~1, apply, switch main, D, apply",
 			"applied applied applied unchanged old applied"},
 	} {

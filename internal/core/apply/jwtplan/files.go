@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -63,6 +64,23 @@ func (r *Planner) RecoverUsers(gap keydir.Gap) {
 		r.Roster.Users[u.Name] = &keydir.Member{Seed: seedIn(text), Values: u.Values, Issued: []keydir.Issued{i}, RenewAt: i.Expires,
 			Digest: Digest(nil)} // it is renewed, because it may be from another policy
 		r.Plan.Warn(apply.Change, apply.KindUser, u.Name, said)
+		known[i.User] = []keydir.Issued{i}
+	}
+	r.noteUnrecorded(known)
+}
+
+// noteUnrecorded names the other files that work and are not on record. It revokes none, because the policy may be the backup's.
+func (r *Planner) noteUnrecorded(known map[string][]keydir.Issued) {
+	entries, _ := os.ReadDir(string(r.Req.Out)) // it may be lost too
+	for _, e := range entries {
+		path := r.Req.Out.Path(e.Name())
+		i, err := credentialIn(path)
+		account := r.Accounts[i.Account]
+		works := err == nil && account != nil && account.Trusts(i.Issuer) && !account.Revokes(i) && i.Expires >= r.Req.Now().Unix()
+		if works && known[i.User] == nil {
+			r.Plan.Warn(apply.Note, apply.KindPolicy, r.Plan.Policy, "a credential that is not on record still works: list its user, or run "+
+				"cotalctl revoke "+show.Arg(path))
+		}
 	}
 }
 

@@ -41,6 +41,7 @@ type Commit struct {
 	At      int64    `json:"at,omitempty"`      // when ID was committed; its replacement is not older
 
 	Behind []string `json:"behind,omitempty"` // some ancestors of ID, which a shallow clone cannot look up
+	Left   *Commit  `json:"left,omitempty"`   // the later one from which --replace has gone back; those in between are old too
 }
 
 // Folder is one that credentials were delivered to.

@@ -50,7 +50,7 @@ var (
 
 var (
 	beginMark   = lazy.Regexp(`# cotalctl begin (\S+)`)
-	proofDigest = lazy.Regexp(`^(_cotalctl\.[^.]+\.)[0-9a-f]{24}$`)
+	proofDigest = lazy.Regexp(`^(_cotalctl\.[^.]+\.)[0-9a-f]{24}(?:-\d+)?$`)
 	appliedName = lazy.Regexp(`\},? # (\S+) [a-z-]+(?: until \S+)?(?: #.*)?\s*$`)
 )
 

@@ -120,7 +120,7 @@ func Prune(ctx context.Context, s Store, m Manifest, keep int, spared func(id st
 			}
 			continue
 		case !old.Manifest.completeIn(files):
-		case later.hasLost(old.Manifest):
+		case m.lostBetween(old.Manifest, later):
 			doomed = slices.DeleteFunc(doomed, func(id string) bool { return id == later.ID })
 			later = old.Manifest
 			spared(id)
@@ -171,25 +171,33 @@ func drop(ctx context.Context, s Store, folder string) error {
 	return s.remove(ctx, folder)
 }
 
-// hasLost guesses whether the servers have lost their store between two backups: most messages were in streams that are gone, or that
-// have begun anew.
-func (m Manifest) hasLost(earlier Manifest) bool {
-	reached := map[[2]string]uint64{}
-	for _, account := range m.Accounts {
-		for _, s := range account.Streams {
-			reached[[2]string{account.Key, s.Name}] = s.LastSeq
-		}
-	}
+// lostBetween guesses whether the servers have lost their store between two backups up to m: most messages were in streams that are gone,
+// or that have begun anew. A stream in memory does that at each restart.
+func (m Manifest) lostBetween(earlier, later Manifest) bool {
+	now := m.streams()
+	then := later.streams()
 	var all, lost uint64
-	for _, account := range earlier.Accounts {
-		for _, s := range account.Streams {
-			all += s.Messages
-			if reached[[2]string{account.Key, s.Name}] < s.LastSeq {
-				lost += s.Messages
-			}
+	for id, s := range earlier.streams() {
+		if now[id].InMemory {
+			continue
+		}
+		all += s.Messages
+		if then[id].LastSeq < s.LastSeq {
+			lost += s.Messages
 		}
 	}
 	return lost > all/2
+}
+
+// streams returns the streams by their account's key and their name.
+func (m Manifest) streams() map[[2]string]Stream {
+	all := map[[2]string]Stream{}
+	for _, account := range m.Accounts {
+		for _, s := range account.Streams {
+			all[[2]string{account.Key, s.Name}] = s
+		}
+	}
+	return all
 }
 
 // BeforeLoss returns the last of some earlier backups, given with the newest first, after which the streams seem lost, or "".
@@ -200,7 +208,7 @@ func BeforeLoss(ctx context.Context, s Store, m Manifest, earlier []string) stri
 		if err != nil || old.Manifest.Operator != m.Operator {
 			continue
 		}
-		if m.hasLost(old.Manifest) {
+		if m.lostBetween(old.Manifest, m) {
 			return id
 		}
 		m = old.Manifest

@@ -71,6 +71,8 @@ type Stream struct {
 	FirstSeq uint64 `json:"first_seq"`
 	LastSeq  uint64 `json:"last_seq"`
 	Durables int    `json:"durables"`
+
+	InMemory bool `json:"-"` // known only to the run that makes the backup
 }
 
 // Part is one encrypted file. Sizes and digests are those of the stored bytes.

@@ -41,9 +41,10 @@ func TestNscRestoredBackup(t *testing.T) {
 			s.Login("web.bob")
 		}
 		s.Check(errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(backup))))
-		s.Apply(3, nscWithoutBob, "--plan", "web.bob: .*record.json lacks")
+		s.Apply(3, nscWithoutBob, "--yes", "this store is out of date")
+		s.Apply(3, nscWithoutBob, "--plan --replace", "web.bob: .*record.json lacks")
 		s.Apply(3, nscWeb, "--plan", `^ +\+ user web.bob$`)
-		s.Apply(0, nscWithoutBob, "--yes")
+		s.Apply(0, nscWithoutBob, "--yes --replace")
 		s.Apply(0, nscWithoutBob, "--plan", "nothing to do")
 		rig.WantRefused(t, s.URL(), bob)
 		s.Publishes(unlisted, "a.alice", "a.bob")
