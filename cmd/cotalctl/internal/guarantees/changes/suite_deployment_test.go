@@ -10,7 +10,6 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -22,10 +21,21 @@ var rightDeployment = changeSuite{Name: "6 right deployment", Checks: []changeCh
 	{Name: "shallow old job", Run: shallowOldJob},
 	{Name: "stale branch", Run: staleBranch},
 	{Name: "job after --previous", Run: jobAfterPrevious, NotApplicable: guarantee.On("it has no --previous", onContract)},
-	{Name: "outdated copy", Run: outdatedCopy, NotApplicable: guarantee.On("its records exist once, beside the server's file", onConf)},
+	{Name: "outdated copy", Run: outdatedCopy},
+	{Name: "copy lacks a renewal", Run: copyLacksRenewal, NotApplicable: listsNoUsers},
+	{Name: "copy lacks a user", Run: copyLacksUser, NotApplicable: listsNoUsers},
+	{Name: "copy lacks a setting", Run: copyLacksSetting},
+	{Name: "stale record", Run: staleRecord, NotApplicable: guarantee.ByPath{
+		onContract: "version 1.0.0 notes no commit of a contract",
+		onState:    "every version notes the commit in its header",
+	}},
+	{Name: "applied before the commit", Run: appliedBeforeCommit, NotApplicable: listsNoUsers},
+	{Name: "branch from before a hotfix", Run: branchBeforeHotfix, NotApplicable: listsNoUsers},
+	{Name: "amended first commit", Run: amendedFirstCommit},
 	{Name: "forgotten target", Run: forgottenTarget},
 	{Name: "forgotten --out", Run: forgottenOut, NotApplicable: listsNoUsers},
 	{Name: "another --out", Run: anotherOut, NotApplicable: listsNoUsers},
+	{Name: "no --out to infer", Run: noOutToInfer, NotApplicable: listsNoUsers},
 	{Name: "other environment", Run: otherEnvironment, NotApplicable: guarantee.On("a contract has no environments", onContract)},
 	{Name: "other servers", Run: otherServers},
 	{Name: "revoked by hand", Run: revokedByHand},
@@ -135,20 +145,6 @@ func jobAfterPrevious(t *guarantee.T, s *site) {
 	s.login("till").control("debug")
 }
 
-// A colleague has a copy of the checkout with all its records, and makes an unrelated change there.
-func outdatedCopy(t *guarantee.T, s *site) {
-	s.deploy()
-	colleague := s.file("../colleague")
-	rig.CopyTree(t, s.checkout, colleague)
-	s.withdrawNews()
-	s.checkout = colleague
-	s.design = shop()
-	s.profiles["packer"].publish = []string{"packed", "labels"}
-	if s.change().want(0, 3).code == 0 && s.login("till").may("news") {
-		t.Violated("a withdrawn grant is back after a run in an outdated copy")
-	}
-}
-
 func forgottenTarget(t *guarantee.T, s *site) {
 	s.deploy()
 	s.profiles["till"].publish = []string{"orders.>"}
@@ -185,6 +181,26 @@ func anotherOut(t *guarantee.T, s *site) {
 	if !s.login("till").may("news") {
 		t.Violated("the job has not replaced the outdated file")
 	}
+}
+
+// A folder that was named once for a vendor must not get the secret of a later user. A shared state does not even infer its only folder.
+func noOutToInfer(t *guarantee.T, s *site) {
+	s.deploy()
+	if !s.isShared() {
+		s.run(s.path.command(), s.path.target(), s.connection(), []string{"--renew", "packer.ann", "--out", "vendor"}).want(0)
+	}
+	before := s.digests("delivered", "vendor")
+	s.profiles["till"].users = []string{"ann", "bob"}
+	s.commit()
+	run := s.run(s.path.command(), s.path.target(), s.connection()).want(0)
+	if diff := gocmp.Diff(before, s.digests("delivered", "vendor")); diff != "" || run.names("using --out") {
+		t.Violated("the run has guessed a folder (-before +after):\n%s", diff)
+	}
+	if got, want := len(s.digests("creds")) > 0, !s.isShared(); got != want {
+		t.Violated("the default folder has files: got %t, want %t", got, want)
+	}
+	s.job("--renew", "till.bob").want(0)
+	s.login("till.bob").control("news")
 }
 
 func otherEnvironment(t *guarantee.T, s *site) {

@@ -61,8 +61,13 @@ func (r transferResult) String() string { return fmt.Sprintf("exit %d: %s", r.co
 
 func (r transferResult) must(t testing.TB) transferResult {
 	t.Helper()
-	if r.code != 0 {
-		t.Fatalf("%s%s", r, r.stdout)
+	return r.want(t, 0)
+}
+
+func (r transferResult) want(t testing.TB, code int) transferResult {
+	t.Helper()
+	if r.code != code {
+		t.Fatalf("want exit %d, got %s%s", code, r, r.stdout)
 	}
 	return r
 }

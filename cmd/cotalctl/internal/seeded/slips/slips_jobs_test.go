@@ -4,9 +4,11 @@ package slips
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -15,6 +17,7 @@ import (
 // job says how a run of apply differs from the usual one.
 type job struct {
 	checkout, folder, renew string
+	place                   string   // a copy of the target
 	without, with           []string // flags
 }
 
@@ -27,6 +30,8 @@ func (w *world) apply(j job) result {
 			args = append(args, "--out", w.path(cmp.Or(j.folder, "out")))
 		case group[0] == "--server" && w.stop == nil:
 			args = append(args, "--offline")
+		case j.place != "":
+			args = append(args, slice.Map(group, func(arg string) string { return strings.Replace(arg, w.place, w.path(j.place), 1) })...)
 		default:
 			args = append(args, group...)
 		}
@@ -216,9 +221,7 @@ func (w *world) staleBranch() {
 
 // goBack undoes the last change, and lets the scheduled job run before the policy is corrected.
 func (w *world) goBack() {
-	if w.inForce.index != w.head().index {
-		w.runJob(job{})
-	}
+	w.settle()
 	if w.previous == nil {
 		return
 	}
@@ -231,4 +234,63 @@ func (w *world) goBack() {
 		return
 	}
 	w.wantText(w.runJob(job{}), "brings back")
+}
+
+// settle brings the last commit into force.
+func (w *world) settle() {
+	if w.inForce.index != w.head().index {
+		w.runJob(job{})
+	}
+}
+
+// withOtherUsers draws a version that differs from the last commit by one user.
+func (w *world) withOtherUsers() version {
+	v := w.head()
+	if len(v.users) == 3 || len(v.users) > 0 && w.oneIn(2) {
+		v.users = toggled(v.users, pick(w, v.users...))
+	} else {
+		v.users = toggled(v.users, fmt.Sprint("web.u", w.serial))
+	}
+	return v
+}
+
+// outdatedCopy runs a job on a copy of the target that has missed a run. Its checkout is as old, so only the server can show that.
+func (w *world) outdatedCopy() {
+	if w.target == "state" { // a copy has only its address
+		return
+	}
+	w.settle()
+	w.step("job from an outdated copy of the target")
+	j := job{checkout: w.clone(w.head(), "--single-branch")}
+	j.place = "target-of-" + j.checkout
+	if w.target == "dir" { // its broker writes into it
+		w.halt()
+	}
+	natstest.OK(w, w.process("", "cp", "-Rp", w.place, j.place).Run())
+	w.start()
+	if w.target == "dir" {
+		j.with = []string{"--server", w.url()}
+	}
+	w.edit()
+	w.runJob(job{})
+	w.refused(j, 3, "out of date")
+}
+
+// hotfix changes the users without a commit. The job of the last commit must not undo that, neither before the fix is committed nor after.
+func (w *world) hotfix() {
+	w.settle()
+	w.step("uncommitted hotfix, then the old job")
+	old := job{checkout: w.clone(w.head(), "--single-branch")}
+	v := w.withOtherUsers()
+	w.write(w.path("work/policy.yaml"), v.text())
+	var fix job
+	if w.target == "state" {
+		w.refused(fix, 3, "not committed")
+		fix.with = []string{"--replace"}
+	}
+	w.accepted(fix, v)
+	w.refused(old, 3, "--replace")
+	w.commit(v)
+	w.runJob(job{})
+	w.refused(old, 3, "--replace")
 }

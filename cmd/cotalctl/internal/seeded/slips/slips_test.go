@@ -59,7 +59,7 @@ func TestSlips(t *testing.T) {
 
 // play draws a history. A directory also gets a copy, a later backup, and a restore of that backup into that copy.
 func (w *world) play() {
-	steps := []func(){w.merge, w.omitFlag, w.omitFlag, w.omitFlag, w.otherFolder, w.oldJob, w.oldJob, w.staleBranch, w.goBack}
+	steps := []func(){w.merge, w.omitFlag, w.omitFlag, w.omitFlag, w.otherFolder, w.oldJob, w.oldJob, w.staleBranch, w.goBack, w.outdatedCopy, w.hotfix}
 	w.merge()
 	if w.target != "dir" && w.target != "stock" {
 		w.draw(6, steps...)
