@@ -170,14 +170,9 @@ func (b *Bundle) Check(space string) error {
 	return errors.Join(errs...)
 }
 
-// Unpack writes a bundle's keys, files and accounts, but not space.yaml. This directory's operator signs the accounts. If keep is true, the
-// directory has all that the bundle has, and its version of the space stays. An account gets the revocations of both versions.
-func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
-	return Join(d, space, b, &Restoring{Keep: keep}, time.Time{})
-}
-
-// Join is [Dir.Unpack] for any restore. See [KindOf] for the files.
-func Join(d *Dir, space string, b *Bundle, note *Restoring, now time.Time) error {
+// Unpack writes a bundle's keys, files and accounts, but not space.yaml. This directory's operator signs the accounts, which get the
+// revocations of both versions. [KindOf] has the rules for the files.
+func (d *Dir) Unpack(space string, b *Bundle, note *Restoring, now time.Time) error {
 	if err := d.joinSeeds(space, b, note.Keep); err != nil {
 		return err
 	}

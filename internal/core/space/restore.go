@@ -53,7 +53,7 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 	s.req.Away = true // checkDirectory checks the mark
 	i := &importer{Space: s, want: req, backup: r}
 	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.dropPlacements, i.checkDirMade, i.checkEmbedded, s.openDir,
-		i.checkDirectory, i.followLeader, i.noteExpired, i.connect, i.checkPushes, i.checkAccounts, i.checkServers); err != nil {
+		i.checkDirectory, i.followLeader, i.noteExpired, i.connect, i.checkOthers, i.checkPushes, i.checkAccounts, i.checkServers); err != nil {
 		s.Close()
 		return nil, nil, err
 	}

@@ -153,6 +153,7 @@ func (c *Client) Inspect(ctx context.Context, name string) (Stream, error) {
 	if err != nil {
 		return s, err
 	}
+	s.Server = c.Conn.ConnectedServerVersion()
 	err = retry.For(ctx, c.Timeout, maxPause, func() (again bool, err error) {
 		s.Durables, err = c.durables(ctx, name)
 		return errors.Is(err, errSilent), err

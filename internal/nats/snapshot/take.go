@@ -46,7 +46,6 @@ func (c *Client) Take(ctx context.Context, name string, w io.Writer) (Stream, er
 		return s, err
 	}
 	before := s.State
-	s.Server = c.Conn.ConnectedServerVersion()
 	if s.Settings().Storage == "memory" && !newFormat(s.Server) {
 		s.Bare = true
 		return s, nil

@@ -78,7 +78,7 @@ func (v versions) movesUsers(except []string) bool {
 // lastKnown returns the last policy that was applied from one of a checkout's commits, or nil.
 func (v versions) lastKnown(has func(commit string) bool) *contract.Contract {
 	for _, e := range loggedCommits(v.records) {
-		if has(e.Commit) {
+		if !e.Edited && has(e.Commit) {
 			policy, _ := matrix.ParsePolicy(keydir.LogFile, []byte(e.Policy))
 			return policy
 		}

@@ -58,6 +58,7 @@ func (r *batchRun) provisionSpace(l *batchLine, c *spacecmd.ProvisionSpaceCmd) {
 	req, err := c.Fill(r.request(l.result.Space))
 	req.Creds, req.Fit = r.Creds, r.fit()
 	if _, absent := os.Stat(r.Dir); err == nil && absent != nil { // a search for each of many spaces would be slow
+		c.Name = l.result.Space
 		err = r.app.Work.CheckFirst(c.Start())
 	}
 	if err == nil {

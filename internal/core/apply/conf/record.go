@@ -70,6 +70,8 @@ type record struct {
 	Main    string        `json:"main,omitempty"`   // the name of the file that the last change was given
 	Stated  int           `json:"stated,omitempty"` // the size of a cluster that does not show it, as --servers has once given it
 
+	Run int64 `json:"run,omitempty"` // when the last run began, in Unix milliseconds
+
 	Former map[string]string `json:"former_accounts,omitempty"` // as Accounts, for the names that the policy no longer has
 
 	OwnHashes map[string]string `json:"own_hashes,omitempty"` // of the passwords of apply's own logins, by account; nil if those are nkeys
@@ -245,6 +247,7 @@ func (r *planner) catchUp() error {
 	}
 	r.warn(apply.Change, recordFile+" is missing or older than the configuration: the logins between the marks are kept")
 	rec := r.rec
+	rec.Run = 0
 	rec.Former = nil // those names may have got another meaning since
 	rec.Revision, rec.Digest, rec.Sections, rec.Logins = r.conf.revision(), "", nil, map[string]*login{}
 	for _, p := range r.conf.places() {

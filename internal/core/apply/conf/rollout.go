@@ -106,7 +106,11 @@ func (r *rollout) Apply() error {
 			return err
 		}
 	}
-	policy := func() error { return r.state.Record(r.Request) }
+	policy := func() error {
+		r.rec.Run = max(r.rec.Run+1, r.Now().UnixMilli())
+		r.stores.Run = r.rec.Run
+		return r.state.Record(r.Request)
+	}
 	err := target.InTurn(r.lookFirst, r.writeChange, policy, r.reload, r.deliver, r.applyStores, r.reloadAgain)
 	r.plan.Applied = err == nil
 	return err

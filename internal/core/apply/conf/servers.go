@@ -104,14 +104,18 @@ func (r *planner) checkCurrent() error {
 	case r.Checking || newest.other <= r.rec.Revision && !rival:
 		return nil
 	case !r.Replace:
-		return exit.Refused(fmt.Errorf("%s %w: server %s has loaded a run of policy %s that it lacks; nothing was changed",
-			r.Path, target.ErrOutdated, newest, r.Policy.Name), "use the newer files; if they are lost, apply your current policy with --replace")
+		return r.errOutdated("server " + newest.String() + " has loaded")
 	}
 	r.rec.Revision = newest.other
 	r.missed = true
 	r.warn(apply.Note, "the logins of the runs that these files lack end; one that they have replaced works again unless "+show.Name(string(r.Out))+
 		" shows that")
 	return nil
+}
+
+func (r *planner) errOutdated(sign string) error {
+	return exit.Refused(fmt.Errorf("%s %w: %s a run of policy %s that it lacks; nothing was changed", r.Path, target.ErrOutdated, sign, r.Policy.Name),
+		"use the newer files; if they are lost, apply your current policy with --replace")
 }
 
 // otherRevision returns the revision of the sections that a server has loaded in place of the record's, or 0.

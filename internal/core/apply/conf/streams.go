@@ -91,7 +91,7 @@ func (r *planner) planStores() (err error) {
 	}
 	if url := r.serverThat(func(s server) bool { return s.admits }); url != "" {
 		if err = r.compareStores(url); err == nil {
-			return nil
+			return r.checkStoresCurrent()
 		} else if r.change == nil && len(r.lacking()) == 0 {
 			return r.storesFailed(err)
 		}
@@ -177,4 +177,15 @@ func (r *rollout) applyShownStores(url string) error {
 	}
 	return exit.Refused(fmt.Errorf("the changes to %s were found only after the reload, and were not made", apply.Names(postponed)),
 		"they are listed above; copy the settings that you want to keep into the policy, then run it again")
+}
+
+// checkStoresCurrent is [planner.checkCurrent] for a run that has changed only streams, and so needed no reload.
+func (r *planner) checkStoresCurrent() error {
+	if r.rec.Run == 0 || r.Replace || r.Checking {
+		return nil
+	}
+	if name := r.stores.ChangedAfter(r.rec.Run); name != "" {
+		return r.errOutdated(name + " has the settings of")
+	}
+	return nil
 }

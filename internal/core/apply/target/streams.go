@@ -65,6 +65,7 @@ type Stores struct {
 	Plan     *apply.Plan
 	Fleeting func(provision.Action) bool // reports a store in the memory of a broker that ends with this run; may be nil
 	Unseen   []string                    // accounts that Compare is not to ask, although they may have stores
+	Run      int64                       // unless it is 0, Apply marks the streams that it changes with it; see [runMark]
 
 	req        Request
 	state      State
@@ -239,6 +240,7 @@ func (s *Stores) Apply() error {
 	if s.steps == nil || len(s.Plan.Undone) > 0 {
 		return nil
 	}
+	s.markUpdates()
 	return s.steps.Apply(s.req.Context, nil)
 }
 

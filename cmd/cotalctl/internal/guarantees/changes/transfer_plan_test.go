@@ -8,11 +8,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
 )
 
 // This file checks that a plan changes nothing, and that it finds whatever would stop the run.
@@ -242,4 +245,24 @@ func transferOutdatedDirectory(t *guarantee.T, h transferHarness) {
 	s.to.apply("shop", "profiles: {web: {publish: goodbye}}\n")
 	s.to.dir = older
 	s.wantRefused("out of date|has a space shop")
+}
+
+// A drill restores into a copy of the directory and onto other servers, while the first ones run.
+func TestDrillLeavesTheOldServersOpen(t *testing.T) {
+	t.Parallel()
+	from := transferStart(t, "shop", transferSetup{})
+	from.apply("shop", ordersFor("2h"))
+	to := &transferBroker{t: t, dir: from.copyOfDir()}
+	to.servers = natstest.StartServers(t, spaceservers.Plan(t, natstest.Must(keydir.Open(to.dir))(t), 1))
+	to.url = to.servers.URL()
+	restore := transferByRestore(t, from, to)
+	client := natstest.Must(from.connect(from.user))(t)
+	if run := transferRun(restore...); run.code != 3 {
+		t.Errorf("got %v, want exit 3", run)
+	}
+	transferRun("broker", "forget", strings.TrimPrefix(from.url, "nats://"), "--dir", to.dir)
+	if run := transferRun(restore...); run.code != 0 {
+		t.Errorf("after broker forget: got %v, want exit 0", run)
+	}
+	natstest.OK(t, client.Conn().Flush())
 }
