@@ -120,7 +120,7 @@ func (r Record) Resign(operator string, key nkeys.KeyPair, held []string) error 
 
 // Restore writes the accounts and files of a backup. See [keydir.Dir.Unpack].
 func (r Record) Restore(b *keydir.Bundle, note *keydir.Restoring) error {
-	return r.w.Dir.Unpack(r.w.Space, b, note, r.w.Now())
+	return keydir.UnpackJoined(r.w.Dir, r.w.Space, b, note, r.w.Now())
 }
 
 // Supersede dates an account's JWT after those in held, such as the one that shut it, and returns it.

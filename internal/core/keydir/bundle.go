@@ -170,9 +170,14 @@ func (b *Bundle) Check(space string) error {
 	return errors.Join(errs...)
 }
 
-// Unpack writes a bundle's keys, files and accounts, but not space.yaml. This directory's operator signs the accounts, which get the
+// Unpack is [UnpackJoined] for a directory that has all of the space, with keep, or none of it.
+func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
+	return UnpackJoined(d, space, b, &Restoring{Keep: keep}, time.Time{})
+}
+
+// UnpackJoined writes a bundle's keys, files and accounts, but not space.yaml. The directory's operator signs the accounts, which get the
 // revocations of both versions. [KindOf] has the rules for the files.
-func (d *Dir) Unpack(space string, b *Bundle, note *Restoring, now time.Time) error {
+func UnpackJoined(d *Dir, space string, b *Bundle, note *Restoring, now time.Time) error {
 	if err := d.joinSeeds(space, b, note.Keep); err != nil {
 		return err
 	}

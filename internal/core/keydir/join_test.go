@@ -102,7 +102,7 @@ func (s joinScene) write(name, text string) {
 
 func (s joinScene) join(directoryLeads bool) {
 	s.Helper()
-	natstest.OK(s, s.dir.Unpack("shop", s.backup, &keydir.Restoring{Keep: directoryLeads, Partial: true}, start()))
+	natstest.OK(s, keydir.UnpackJoined(s.dir, "shop", s.backup, &keydir.Restoring{Keep: directoryLeads, Partial: true}, start()))
 }
 
 func (s joinScene) sidesIn(name string) (sides string) {

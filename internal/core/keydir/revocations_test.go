@@ -164,7 +164,7 @@ func TestCoveredRevocationsStayOut(t *testing.T) {
 	check("revoked", small.JWT)
 	check("from an outdated copy", must.Get(d.RevokeOnly(full, []string{small.JWT}, nil, now)))
 	check("merged", revoke(nil, small.JWT, unseen).JWT)
-	if err := d.Unpack("main", &keydir.Bundle{Accounts: map[string]string{"": full.JWT}}, &keydir.Restoring{Keep: true}, time.Time{}); err != nil {
+	if err := d.Unpack("main", &keydir.Bundle{Accounts: map[string]string{"": full.JWT}}, true); err != nil {
 		t.Fatal(err)
 	}
 	check("restored", must.Get(d.Account("main", "")).JWT)

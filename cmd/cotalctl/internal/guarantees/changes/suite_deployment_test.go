@@ -196,7 +196,8 @@ func noOutToInfer(t *guarantee.T, s *site) {
 	if diff := gocmp.Diff(before, s.digests("delivered", "vendor")); diff != "" || run.names("using --out") {
 		t.Violated("the run has guessed a folder (-before +after):\n%s", diff)
 	}
-	if got, want := len(s.digests("creds")) > 0, !s.isShared(); got != want {
+	want := !s.isShared()
+	if got := len(s.digests("creds")) > 0; got != want {
 		t.Violated("the default folder has files: got %t, want %t", got, want)
 	}
 	s.job("--renew", "till.bob").want(0)
