@@ -39,6 +39,13 @@ func (i *importer) chooseLeader() error {
 	default:
 		i.note.Keep = !l.Lacks && (sameText || !l.Copy)
 	}
+	switch {
+	case err != nil:
+	case !i.note.Keep:
+		i.noteUnsigned("backup", i.Bundle, l.Own)
+	case l.Behind || l.Lacks:
+		i.noteUnsigned("directory", l.Own, i.Bundle)
+	}
 	mayBeCopy := l.Copy || l.Unstamped && !i.req.Shared
 	i.note.Partial = i.note.Partial || l.Behind || l.Lacks || mayBeCopy
 	return cmp.Or(err, l.Own.CheckJoin(i.Bundle, now))
@@ -91,12 +98,17 @@ func (i *importer) chooseOfTwo(own *keydir.Bundle, laterText bool) error {
 			"restore into an unchanged copy or a new directory, and repeat your changes there")
 	}
 	i.note.Keep = canLead && (laterText || revived != "")
-	whose, leader, other := "backup", i.Bundle, own
+	whose := "backup"
 	if i.note.Keep {
-		whose, leader, other = "directory", own, i.Bundle
+		whose = "directory"
 	}
 	fmt.Fprintf(i.env.Notes, "cotalctl: warning: %s; the permissions of the %s come into force, so afterwards apply your current policy or contract\n",
 		both, whose)
+	return nil
+}
+
+// noteUnsigned names the holders whose credentials work only on the side that does not lead.
+func (i *importer) noteUnsigned(whose string, leader, other *keydir.Bundle) {
 	kept := leader.Signers()
 	had := other.Signers()
 	ended := slice.Filter(other.Credentials(i.env.Now()), func(c keydir.Issued) bool { return had[c.Issuer] && !kept[c.Issuer] })
@@ -104,7 +116,6 @@ func (i *importer) chooseOfTwo(own *keydir.Bundle, laterText bool) error {
 		fmt.Fprintf(i.env.Notes, "cotalctl: warning: credentials of %s stop working, because the %s lacks their signing keys\n",
 			apply.Names(holderNames(ended)), whose)
 	}
-	return nil
 }
 
 // followLeader goes on with the directory's policy or contract, if that leads and is another one. A stream gets its longer max_age at once,

@@ -195,7 +195,7 @@ func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, er
 		return nil, err
 	}
 	checkout := state.Checkout{File: from.Path, Text: from.Policy, Texts: from.Texts, Same: from.InForce, Replace: c.Replace}
-	checkout.Undoes = func(func(string) bool) bool { return true }
+	checkout.Undoes = func(func(string) []byte) bool { return true }
 	var doubt string
 	record.Commit, doubt, err = checkout.Follow(env.Context, record.Commit)
 	if err != nil && CodeOf(err) == exit.CodeFindings {

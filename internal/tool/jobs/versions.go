@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -48,12 +48,12 @@ func changesOf(from, to *contract.Contract) map[string]string {
 	return lines
 }
 
-// undoes implements [state.Checkout.Undoes]: the run has a change in common with going back to the last version that the checkout knows.
-func (v versions) undoes(has func(commit string) bool) bool {
-	if has == nil {
+// undoes implements [state.Checkout.Undoes]: the run has a change in common with going back to the version at the fork.
+func (v versions) undoes(atFork func(name string) []byte) bool {
+	if atFork == nil {
 		return len(v.changes()) > 0
 	}
-	back := changesOf(v.applied(), v.lastKnown(has))
+	back := changesOf(v.applied(), v.rewritten(atFork))
 	if back == nil { // whatever it removes may have come with such a commit
 		if slices.ContainsFunc(sorted.Values(v.changes()), func(line string) bool { return !strings.HasPrefix(line, apply.Add) }) {
 			return true
@@ -75,15 +75,20 @@ func (v versions) movesUsers(except []string) bool {
 	return false
 }
 
-// lastKnown returns the last policy that was applied from one of a checkout's commits, or nil.
-func (v versions) lastKnown(has func(commit string) bool) *contract.Contract {
-	for _, e := range loggedCommits(v.records) {
-		if !e.Edited && has(e.Commit) {
-			policy, _ := matrix.ParsePolicy(keydir.LogFile, []byte(e.Policy))
-			return policy
+// rewritten returns the run's policy with other texts in its files, or nil if that is no policy.
+func (v versions) rewritten(read func(name string) []byte) *contract.Contract {
+	files := policyfiles.Of(v.next)
+	main := policyfiles.List(files)[0].Name
+	policy, _ := matrix.LoadPolicy(policyfiles.Rewrite(files, func(f policyfiles.File) []byte {
+		if f.Name == main {
+			return read("")
 		}
-	}
-	return nil
+		if text := read(f.Name); text != nil {
+			return text
+		}
+		return []byte("{}") // the branch has added it
+	}))
+	return policy
 }
 
 // loggedCommits returns the last runs that have changed the policy from a commit, the newest first.

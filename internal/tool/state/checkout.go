@@ -29,8 +29,9 @@ type Checkout struct {
 	Reverts func() bool
 	// MovesUsers reports whether it adds or removes a user, other than one of a change that --previous has undone. It may be nil.
 	MovesUsers func() bool
-	// Undoes reports whether it takes back a change that came with a commit which it lacks. If has is nil, any change counts.
-	Undoes func(has func(commit string) bool) bool
+	// Undoes reports whether it takes back a change that came with a commit which it lacks. atFork reads a file, by its name or "" for
+	// the main one, as it was when the two histories parted; the text is nil if that is unknown. If atFork is nil, any change counts.
+	Undoes func(atFork func(name string) []byte) bool
 }
 
 const (
@@ -127,7 +128,7 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 	case p.Replace:
 	case p.Same && (stale || returns):
 		return was, "", nil
-	case stale && (p.Strict || p.undoes(older)):
+	case stale && (p.Strict || p.undoes(was, older)):
 		return was, "", exit.Refused(fmt.Errorf("this checkout %w: %s was last applied from commit %.12s, which it lacks; nothing was changed",
 			target.ErrOutdated, show.Path(p.File), newest.ID),
 			"pull; if you mean to go back, or that commit was changed on its way here,"+replaceHint[1:])
@@ -141,7 +142,7 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 			"pull, or commit the policy that should be in force")
 	case returns:
 		doubt = "undoes a version that was applied without a commit"
-	case assumed && !p.Same && p.undoes(false):
+	case assumed && !p.Same && p.undoes(was, false):
 		doubt = fmt.Sprintf("may undo commit %.12s, and a shallow clone does not show whether it has that commit", was.ID)
 	}
 	next = was
@@ -214,11 +215,29 @@ func (p position) isOlder(was target.Commit) bool {
 	return byDate || slices.Contains(was.Behind, p.id) || p.precedes(p.id, was.ID)
 }
 
-func (p position) undoes(older bool) bool {
+func (p position) undoes(was target.Commit, older bool) bool {
 	if older && p.edited == "" {
 		return p.Undoes(nil)
 	}
-	return p.Undoes(p.has)
+	fork := p.fork(was)
+	return p.Undoes(func(name string) []byte {
+		text, err := gitBytes(p.ctx, p.folder, nil, "cat-file", "blob", "--end-of-options", fork+":./"+cmp.Or(name, p.name))
+		if fork == "" || err != nil {
+			return nil
+		}
+		return text
+	})
+}
+
+// fork returns the last commit that the checkout shares with the applied one, or "". A clone of one branch has only the record to go by.
+func (p position) fork(was target.Commit) string {
+	if id, err := p.git("merge-base", "--", was.ID, "HEAD"); err == nil {
+		return id
+	}
+	if at := slices.IndexFunc(was.Behind, p.has); at >= 0 {
+		return was.Behind[at]
+	}
+	return ""
 }
 
 // describe returns the record of the checkout. If git fails, only the descendants of its commit will follow it.
@@ -227,6 +246,10 @@ func (p position) describe() target.Commit {
 	commits, err := p.bringing(p.ctx, record.Text, record.At)
 	if err != nil {
 		return target.Commit{ID: p.id}
+	}
+	history, _ := p.commits(p.ctx, "--skip=1", "--max-count="+strconv.Itoa(maxBehind/2)) // a branch may start at one that was never applied
+	for id := range strings.FieldsSeq(history) {
+		record.Behind = slice.AppendNew(record.Behind, id)
 	}
 	record.Earlier = slices.DeleteFunc(commits, func(other string) bool { return other == p.id })
 	return record

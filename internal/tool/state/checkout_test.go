@@ -58,7 +58,7 @@ func (r *repository) commit(name, text string) {
 
 func (r *repository) follow(file, text string) error {
 	c := Checkout{File: file, Text: []byte(text), Same: text == r.applied, Strict: r.strict, Replace: r.replace,
-		Undoes: func(func(string) bool) bool { return true }}
+		Undoes: func(func(string) []byte) bool { return true }}
 	next, _, err := c.Follow(r.t.Context(), r.record)
 	if err == nil {
 		r.record = next

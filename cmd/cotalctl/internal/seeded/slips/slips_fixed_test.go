@@ -50,3 +50,47 @@ func TestRestoreIntoCopy(t *testing.T) {
 		})
 	}
 }
+
+// TestBranchFromUnappliedCommit has a branch that starts where no job has run, so that no log knows its policy.
+func TestBranchFromUnappliedCommit(t *testing.T) {
+	for _, kind := range []string{"--no-single-branch", "--single-branch"} {
+		t.Run(kind, func(t *testing.T) {
+			w := newWorld(t, "dir", 1)
+			toggle := func(v version, user string) version {
+				v.users = toggled(v.users, user)
+				return v
+			}
+			w.commit(toggle(w.head(), "web.eve"))
+			fork := w.head()
+			w.commit(toggle(w.head(), "web.eve"))
+			w.newSetting()
+			w.runJob(job{})
+
+			j := job{checkout: w.clone(fork, kind)}
+			own := toggle(w.head(), "web.stray")
+			w.commitIn(j.checkout, toggle(own, "web.eve"))
+			w.refused(j, 3, "--replace")
+			w.commitIn(j.checkout, own)
+			w.accepted(j, own)
+		})
+	}
+}
+
+// TestRestoreNamesLostSigner mints in a copy, with the key of a profile that the backup has removed.
+func TestRestoreNamesLostSigner(t *testing.T) {
+	w := newWorld(t, "dir", 1)
+	toggleProfile := func() {
+		v := w.head()
+		v.profiles = toggled(v.profiles, "old")
+		w.commit(v)
+		w.runJob(job{})
+	}
+	toggleProfile()
+	copied := w.copyDirectory()
+	toggleProfile()
+	saved := w.backUp()
+	w.loseMachine(copied, true)
+	w.inForce.profiles = []string{"old"}
+	w.mint()
+	w.restore(saved)
+}

@@ -5,6 +5,7 @@ package slips
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -108,9 +109,10 @@ func (w *world) jobInCopy() {
 	w.step("job")
 	nextSecond(w)
 	for i, c := range w.credentials {
-		text, _ := os.ReadFile(c.file) // it may be gone
+		file := w.path("out/" + filepath.Base(c.file)) // within one second, two folders get the same text
+		text, _ := os.ReadFile(file)                   // it may be gone
 		if w.status[i] == unrecorded && string(text) == c.text {
-			natstest.OK(w, os.Remove(c.file))
+			natstest.OK(w, os.Remove(file))
 		}
 	}
 	w.draw(w.dice.IntN(2), w.edit)
