@@ -271,9 +271,25 @@ func (w *world) outdatedCopy() {
 	if w.target == "dir" {
 		j.with = []string{"--server", w.url()}
 	}
+	before := w.onServer()
 	w.edit()
 	w.runJob(job{})
+	if w.onServer() == before { // the copy can undo nothing
+		w.wantExit(w.apply(j), 0, 3)
+		w.judge()
+		return
+	}
 	w.refused(j, 3, "out of date")
+}
+
+// onServer returns the policy in force without what a server does not have: revoked users, and in a configuration the grants of nobody.
+func (w *world) onServer() string {
+	v := w.inForce
+	v.users = slice.Filter(v.users, func(user string) bool { return !w.revoked[user] })
+	if w.target == "conf" {
+		v.profiles = slice.Filter(v.profiles, func(profile string) bool { return len(below(profile, v.listed())) > 0 })
+	}
+	return v.text()
 }
 
 // hotfix changes the users without a commit. The job of the last commit must not undo that, neither before the fix is committed nor after.
