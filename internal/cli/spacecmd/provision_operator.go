@@ -48,11 +48,16 @@ func (c *ProvisionSpaceCmd) operator(a *app.App) (*space.Operator, error) {
 		o.Store = workspace.Absolute(stored.Dir())
 	}
 	if c.OperatorKey != "" {
-		o.OneKey = true
-		o.Key = func(trusted *jwt.OperatorClaims, keys []string) (nkeys.KeyPair, error) {
-			return nsc.KeyIn(c.OperatorKey, trusted, keys)
-		}
+		o = withKeyFile(*o, c.OperatorKey)
 	}
 	a.Work.RemembersFirst = !c.Plan
 	return o, nil
+}
+
+func withKeyFile(o space.Operator, file string) *space.Operator {
+	o.OneKey = true
+	o.Key = func(trusted *jwt.OperatorClaims, keys []string) (nkeys.KeyPair, error) {
+		return nsc.KeyIn(file, trusted, keys)
+	}
+	return &o
 }

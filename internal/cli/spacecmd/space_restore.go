@@ -36,6 +36,9 @@ type spaceRestoreCmd struct {
 	Prepare        bool `help:"Only make the directory, so that new stock servers can start on the output of broker config."`
 	NoPlacement    bool `help:"Drop the placement of every stream and bucket, for servers with another cluster name or other tags."`
 	EndCredentials bool `help:"Revoke all credentials and secrets that were issued before the restore."`
+
+	OperatorKey string `group:"Under your own operator:" type:"path" help:"With --prepare: the seed of one of its signing keys, or its public SSH key if the ssh-agent holds it." placeholder:"FILE"`
+	Creds       string `group:"Under your own operator:" type:"path" help:"With --operator-key: a user of its system account." placeholder:"FILE"`
 	backupFlags
 	flags.AgentFlags
 	flags.PlanFlags
@@ -62,8 +65,11 @@ type restoration struct {
 }
 
 func (c *spaceRestoreCmd) check(a *app.App) error {
+	joins := c.OperatorKey != ""
 	switch {
-	case c.Prepare && (c.Undo || c.Plan || c.NamesServers()):
+	case joins && !c.Prepare, c.Creds != "" && !joins:
+		return exit.Usage(errors.New("--operator-key needs --prepare, and --creds needs both"), "the restore itself uses the prepared directory")
+	case c.Prepare && (c.Undo || c.Plan || c.NamesServers() && !joins):
 		return exit.Usage(errors.New("--prepare cannot be used with --undo, --plan or --server"), "it makes the directory before the servers run")
 	case c.Undo && (c.Name == "" || c.All || c.Plan):
 		return exit.Usage(errors.New("--undo takes the name of one space, and no --plan"), "")
@@ -86,7 +92,7 @@ func (c *spaceRestoreCmd) Run(a *app.App) error {
 	if err := c.OfferKeys(a, ""); err != nil {
 		return err
 	}
-	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan, Paths: []*string{&c.From, &c.Identity}}, c.run)
+	return c.Use(a, flags.Need{Access: state.Edits, Plan: c.Plan, Paths: []*string{&c.From, &c.Identity, &c.OperatorKey, &c.Creds}}, c.run)
 }
 
 func (c *spaceRestoreCmd) run(a *app.App) error {
@@ -291,11 +297,16 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 }
 
 func (c *spaceRestoreCmd) prepare(a *app.App, req space.Request, r *restoration) error {
+	next := "start the servers on the output of cotalctl broker config" + a.Repeat("dir") + ", then run this with --server in place of --prepare"
+	if c.OperatorKey != "" {
+		req.Creds = c.Creds
+		req = space.Under(withKeyFile(space.Operator{}, c.OperatorKey), req)
+		next = "run this with --remember in place of --prepare, --operator-key and --creds"
+	}
 	if err := space.Prepare(a.Env(), req, r.reader); err != nil || c.JSON() {
 		return err
 	}
-	app.PrintLines(a.Stdout, fmt.Sprintf("%s is ready for space %s, which is not restored yet", show.Path(c.Dir), r.Space),
-		"start the servers on the output of cotalctl broker config"+a.Repeat("dir")+", then run this with --server in place of --prepare")
+	app.PrintLines(a.Stdout, fmt.Sprintf("%s is ready for space %s, which is not restored yet", show.Path(c.Dir), r.Space), next)
 	return nil
 }
 

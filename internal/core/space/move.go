@@ -65,7 +65,7 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 		return i.checkAccounts()
 	}
 	if err := target.InTurn(i.setReplicas, i.dropPlacements, i.openDir, twins, i.checkOwners, i.checkSentinel, i.connect, i.checkPushes,
-		unserved, i.checkServers); err != nil {
+		unserved, i.checkServers, i.checkSystemKeys); err != nil {
 		return nil, err
 	}
 	return there.Servers(), nil

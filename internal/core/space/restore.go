@@ -53,7 +53,8 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 	s.req.Away = true // checkDirectory checks the mark
 	i := &importer{Space: s, want: req, backup: r}
 	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.dropPlacements, i.checkDirMade, i.checkEmbedded, s.openDir,
-		i.checkDirectory, i.followLeader, i.noteExpired, i.connect, i.checkOthers, i.checkPushes, i.checkAccounts, i.checkServers); err != nil {
+		i.checkDirectory, i.followLeader, i.noteExpired, i.connect, i.checkOthers, i.checkPushes, i.checkAccounts,
+		i.checkServers, i.checkSystemKeys); err != nil {
 		s.Close()
 		return nil, nil, err
 	}
@@ -69,13 +70,14 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 	}), s.Close, nil
 }
 
-// Prepare makes the directory for a restore, so that stock servers can be started on its configuration. It restores nothing.
+// Prepare makes the directory for a restore, so that stock servers can be started on its configuration. With [Under], it joins
+// servers that run already. It restores nothing.
 func Prepare(env *Env, req Request, r *backup.Reader) error {
 	s := newSpace(env, req, toRestore)
 	defer s.Close()
 	s.name = r.Manifest.Space
 	i := &importer{Space: s, backup: r}
-	return target.InTurn(i.read, i.loadContract, s.openDir, s.writeConfig)
+	return target.InTurn(i.read, i.loadContract, s.join, s.openDir, s.writeConfig)
 }
 
 // read verifies the backup and decodes its contents part.
@@ -213,7 +215,7 @@ func (i *importer) checkDirMade() error {
 		return nil
 	}
 	return exit.Failed(i.errNoKeys(), "name its directory with --dir; for a new one, run this with --prepare in place of --server, "+
-		"and start the servers on the output of cotalctl broker config; under your own operator, provision a space of another name with --operator")
+		"and start the servers on the output of cotalctl broker config; under your own operator, add --prepare, --operator-key and --creds")
 }
 
 // checkEmbedded refuses replicas without a cluster. It can tell that for a new directory before that is made.

@@ -207,9 +207,6 @@ func (s *Space) beginOpening(note *keydir.Restoring) error {
 	if err != nil {
 		return err
 	}
-	for _, a := range system.actions {
-		fmt.Fprintf(s.env.Notes, "cotalctl: warning: key %s is not in the backup and was created for this broker: its users need new credentials\n", a.Name)
-	}
 	return s.applySystem(system)
 }
 

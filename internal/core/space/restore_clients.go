@@ -6,7 +6,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
@@ -58,4 +61,28 @@ func (i *importer) checkPayload(streams []snapshot.Stream, limit int) error {
 			source, limit, apply.Names(unknown)))
 	}
 	return nil
+}
+
+// checkSystemKeys finds what would stop [Space.beginOpening], and names the users who lose their logins. It draws no key, because those of
+// an ssh-agent are counted.
+func (i *importer) checkSystemKeys() error {
+	if i.note.Keep {
+		return nil
+	}
+	if i.dir != nil && i.dir.Guest() {
+		return i.checkNoSystemProfile()
+	}
+	e, err := i.editSystem()
+	if err != nil {
+		return err
+	}
+	for _, p := range sorted.Values(i.contract.Profiles) {
+		role := systemRole(i.name, p.Name)
+		if hasSystemKey(i.contract, i.topology, p) && keydir.ScopesByRole(e.held[0], role)[role] == nil {
+			e.actions = append(e.actions, systemKeyAction(role, provision.Create))
+			fmt.Fprintf(i.env.Notes, "cotalctl: warning: no backup has the system account, so the users of profile %s need new credentials; "+
+				"afterwards, mint them again\n", p.Name)
+		}
+	}
+	return i.checkSystem(e)
 }
