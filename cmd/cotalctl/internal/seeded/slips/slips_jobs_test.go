@@ -226,7 +226,12 @@ func (w *world) goBack() {
 		return
 	}
 	w.step("--previous, then the job")
-	w.accepted(job{with: []string{"--previous"}}, *w.previous)
+	before := w.onServer()
+	r := w.accepted(job{with: []string{"--previous"}}, *w.previous)
+	if w.onServer() == before && r.says("nothing to do") { // the change has only removed a revoked user, who stays out
+		w.runJob(job{})
+		return
+	}
 	if w.target == "state" {
 		w.refused(job{}, 3, "--previous")
 		w.newSetting()

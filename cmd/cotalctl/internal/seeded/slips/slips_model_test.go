@@ -82,14 +82,15 @@ func (w *world) receive(user, file string) {
 	text := rig.ReadText(w.T, file)
 	i := slices.IndexFunc(w.credentials, func(c credential) bool { return c.text == text })
 	isNew := i < 0
+	pair := natstest.Must(nkeys.ParseDecoratedNKey([]byte(text)))(w)
+	key := natstest.Must(pair.PublicKey())(w)
+	w.recoverKey(user, key) // a renewal within the same second gives the same text
 	if isNew {
 		if w.target == "conf" { // a key from before a renewal is kept only while a folder has it
 			w.mark(recorded, func(c credential) bool { return c.file == file })
 		}
-		key := natstest.Must(nkeys.ParseDecoratedNKey([]byte(text)))(w)
-		w.recoverKey(user, natstest.Must(key.PublicKey())(w))
 		i = len(w.credentials)
-		w.credentials = append(w.credentials, credential{user, natstest.Must(key.PublicKey())(w), file, text, rig.LoginOf(w, file)})
+		w.credentials = append(w.credentials, credential{user, key, file, text, rig.LoginOf(w, file)})
 	}
 	switch {
 	case w.revoked[user] && isNew:
@@ -102,7 +103,7 @@ func (w *world) receive(user, file string) {
 	}
 }
 
-// recoverKey is for a new file with a key from the gap. The job has taken that key on record, and so must end the one that it replaced.
+// recoverKey is for a file with a key from the gap. The job has taken that key on record, and so must end the one that it replaced.
 func (w *world) recoverKey(user, key string) {
 	var seen []status
 	for i, c := range w.credentials {
