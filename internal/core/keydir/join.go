@@ -187,9 +187,11 @@ func joinRosters(leader *Roster, other Roster, now time.Time) error {
 		theirs := other.Users[name]
 		newest := theirs.Newest()
 		switch own := cmp.Or(leader.Users[name], byKey[newest.User]); {
+		case own == nil && theirs.Revoked: // the mark outlasts a removal, so that the user stays out if it is listed again
+			leader.Users[name] = theirs
 		case endedHere(newest):
 			leader.Ended = append(leader.Ended, slice.Filter(theirs.Issued, isNews)...)
-		case own == nil && (isNews(newest) || theirs.Revoked):
+		case own == nil && isNews(newest):
 			leader.Users[name] = theirs
 		case own == nil:
 		case leader.Users[name] != nil && endedThere(own.Newest()): // the other side has replaced it

@@ -13,11 +13,14 @@ func TestRestoreIntoCopy(t *testing.T) {
 	renewAnn := func(w *world) { w.runJob(job{renew: "web.ann"}) }
 	revokeAnn := func(w *world) { w.revokeName("web.ann") }
 	revokeEve := func(w *world) { w.revokeName("web.eve") }
-	listEve := func(w *world) {
-		v := w.head()
-		v.users = toggled(v.users, "web.eve")
-		w.commit(v)
+	toggle := func(user string) func(*world) {
+		return func(w *world) {
+			v := w.head()
+			v.users = toggled(v.users, user)
+			w.commit(v)
+		}
 	}
+	listEve := toggle("web.eve")
 	for _, c := range []struct {
 		name                              string
 		beforeBackup, afterBackup, inCopy steps
@@ -28,6 +31,8 @@ func TestRestoreIntoCopy(t *testing.T) {
 		{name: "the copy renews a revoked user", beforeBackup: steps{revokeAnn}, inCopy: steps{nextSecond, apply}},
 		{name: "the copy renews a replaced key", beforeBackup: steps{renewAnn}, inCopy: steps{nextSecond, apply}},
 		{name: "the copy adds a revoked user", beforeBackup: steps{listEve, apply, revokeEve}, inCopy: steps{apply}},
+		{name: "the copy revokes a leaver, who is listed again", beforeBackup: steps{toggle("web.ann"), apply}, inCopy: steps{revokeAnn, toggle("web.ann")}},
+		{name: "the copy revokes a user whom both have added", beforeBackup: steps{listEve, apply}, inCopy: steps{apply, revokeEve}},
 		{name: "a user has joined in the gap", afterBackup: steps{listEve, apply}, keepsFolders: true},
 		{name: "a user was renewed in the gap", afterBackup: steps{renewAnn}, keepsFolders: true},
 	} {

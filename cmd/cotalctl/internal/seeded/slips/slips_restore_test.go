@@ -148,8 +148,11 @@ func (w *world) join(saved model) {
 			w.mark(ended, func(c credential) bool { return c.key == gone.key })
 		}
 	}
-	// The copy could not revoke a key that it never had.
+	// A revocation in the copy ends all keys of a listed user, unless the backup has replaced the one that it hit.
 	for user, revoked := range copied.revoked {
+		if revoked && !w.hasReplaced(saved, copied, user) {
+			w.mark(ended, func(c credential) bool { return c.user == user })
+		}
 		if revoked && !slices.Contains(w.usersOnRecord(), user) {
 			w.revoked[user] = true
 		}
@@ -166,4 +169,17 @@ func (w *world) join(saved model) {
 func nextSecond(w *world) {
 	began := time.Now().Unix()
 	natstest.Until(w, "the next second", func() bool { return time.Now().Unix() > began })
+}
+
+// hasReplaced reports whether the backup has ended the last key that the copy has of a user.
+func (w *world) hasReplaced(saved, copied model, user string) bool {
+	last := ""
+	gone := map[string]bool{}
+	for i, c := range w.credentials {
+		if c.user == user && copied.status[i] != unrecorded {
+			last = c.key
+		}
+		gone[c.key] = gone[c.key] || saved.status[i] == ended
+	}
+	return gone[last]
 }
