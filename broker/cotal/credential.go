@@ -45,9 +45,24 @@ func (p *Plane) MintRoot(ctx context.Context, h wire.Holder, epoch uint64, expir
 	if err != nil {
 		return Credential{}, explain(err)
 	}
+	return p.mintRoot(ctx, seen, h, expires)
+}
+
+// RecordRoot is [Plane.MintRoot] for a caller that only wants to revoke the credential. So no [Bar] stops it.
+func (p *Plane) RecordRoot(ctx context.Context, h wire.Holder, epoch uint64, expires time.Time) error {
+	seen, err := p.observeAt(ctx, h, epoch)
+	if err != nil {
+		return explain(err)
+	}
+	seen.withheld = true
+	_, err = p.mintRoot(ctx, seen, h, expires)
+	return err
+}
+
+func (p *Plane) mintRoot(ctx context.Context, seen observed, h wire.Holder, expires time.Time) (Credential, error) {
 	c, err := p.mint(ctx, seen, seen.cred("root-"+strconv.FormatUint(seen.generation, 10), expires, rows.Root))
 	if err == nil && seen.head.Root != c.ID {
-		err = p.stampRoot(ctx, h, epoch, c.ID)
+		err = p.stampRoot(ctx, h, seen.epoch, c.ID)
 	}
 	if err != nil {
 		return Credential{}, explain(err)

@@ -1,7 +1,6 @@
 package cotal
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"reflect"
@@ -21,6 +20,7 @@ type observed struct {
 	principal, uid, endpoint string // uid is the instance id if endpoint is set
 	generation, epoch        uint64
 	head                     rows.Head // unset for an instance
+	withheld                 bool      // nobody gets the credential
 }
 
 // observe reads the open gate of a current lifecycle. It is the first step of a mint.
@@ -66,7 +66,10 @@ func (seen observed) cred(id string, expires time.Time, sources ...string) rows.
 // mint runs the protocol of SPEC 13.1: observe the gate, write the entries, CAS the gate, release. The caller observes the gate first, and may
 // release the credential only if the error is nil. Minting an id again returns the stored entry, with its stored expiry.
 func (p *Plane) mint(ctx context.Context, seen observed, c rows.Cred) (rows.Cred, error) {
-	if err := cmp.Or(p.checkBars(c), p.checkMint(ctx, c)); err != nil {
+	if err := p.checkBars(c); err != nil && !seen.withheld {
+		return rows.Cred{}, err
+	}
+	if err := p.checkMint(ctx, c); err != nil {
 		return rows.Cred{}, err
 	}
 	stored, err := p.writeCred(ctx, c)

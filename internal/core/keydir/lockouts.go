@@ -22,8 +22,11 @@ type Lockout struct {
 	Bucket   string `json:"bucket,omitempty"`
 	Key      string `json:"key,omitempty"`
 	Ledgered bool   `json:"ledgered,omitempty"` // only the plane may create it
+	State    string `json:"state,omitempty"`    // "" stands for revoked
 
-	Operation json.RawMessage `json:"operation,omitempty"` // for ByPlane
+	// For ByPlane.
+	Operation json.RawMessage `json:"operation,omitempty"`
+	Step      string          `json:"step,omitempty"` // what is left to the operator when the plane has repeated it
 }
 
 // The kinds of [Lockout].

@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,21 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
+
+// noteLockouts prints the steps that are left to the operator, because the plane cannot repeat an operation as it was.
+func (i *importer) noteLockouts() error {
+	all, err := keydir.Lockouts(i.req.Dir, i.name)
+	var steps []string
+	for _, l := range keydir.LockoutsSince(all, keydir.ByPlane, i.backup.Manifest.Began) {
+		if l.Step != "" {
+			steps = append(steps, l.Step)
+		}
+	}
+	for _, step := range sorted.Set(steps) {
+		fmt.Fprintf(i.env.Notes, "cotalctl: warning: %s\n", textfmt.Printable(step))
+	}
+	return err
+}
 
 // repeatLockouts revokes the logins again that were revoked after the backup. A plane does the rest of its operations at its next start.
 func (i *importer) repeatLockouts() error {
@@ -46,7 +62,7 @@ func (i *importer) revokeEntries(account string, entries []keydir.Lockout) error
 		if !slices.ContainsFunc(i.Streams[a.Name], func(s snapshot.Stream) bool { return s.Name == "KV_"+l.Bucket }) {
 			continue
 		}
-		changed, err := c.SetField(i.env.Context, l.Bucket, l.Key, "state", "revoked", !l.Ledgered)
+		changed, err := c.SetField(i.env.Context, l.Bucket, l.Key, "state", cmp.Or(l.State, "revoked"), !l.Ledgered)
 		if err != nil {
 			return fmt.Errorf("revoke the entry %s of %s again: %w", l.Key, l.Bucket, err)
 		}

@@ -26,11 +26,13 @@ const deferredName, deferredSchema = "deferred.json", "cotalctl/deferred/v1"
 
 const revocation = "revocation"
 
-// deferred is an operation that the ledger had no room for. Its bar keeps the principal out meanwhile.
+// deferred is an operation that the ledger had no room for, or that a restore has undone. Its bar keeps the principal out meanwhile.
 type deferred struct {
 	Kind  string `json:"kind"`
 	Epoch uint64 `json:"epoch,omitempty"` // in which it was asked for
 	cotal.Bar
+
+	Handle api.HandleName `json:"handle,omitzero"`
 }
 
 type deferredFile struct {
@@ -114,7 +116,7 @@ func (s *Server) shutOut(ctx context.Context, kind string, in api.Operation, cau
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	noted := s.postpone(deferred{kind, status.Epoch, barOf(h)})
+	noted := s.postpone(deferred{Kind: kind, Epoch: status.Epoch, Bar: barOf(h)})
 	status, err = s.plane.Show(ctx, h.Principal) // nothing is minted from here on
 	for _, i := range instances {
 		instance, failed := s.plane.ShowInstance(ctx, i)
@@ -174,7 +176,9 @@ func (s *Server) carryOut(ctx context.Context, d deferred) (err error) {
 		_, err = s.retire(ctx, in)
 	case d.Kind == takeover:
 		in.Epoch = d.Epoch
-		_, err = s.takeover(ctx, in)
+		_, err = s.takeoverForGood(ctx, in)
+	case d.Handle.ID != "":
+		_, err = s.revokeHandle(anyKey)(ctx, d.Handle)
 	case d.Principal == "":
 		_, err = s.revokeRows(ctx, d.Credentials, map[string]bool{})
 	default:

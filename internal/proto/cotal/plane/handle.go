@@ -25,7 +25,11 @@ func (s *Server) addSigner(ctx context.Context, anchor json.RawMessage) (api.Don
 
 func (s *Server) revokeSigner(ctx context.Context, in api.SignerName) (api.Done, error) {
 	note(ctx, "key", in.KeyID)
-	return api.Done{}, s.plane.RevokeSigner(ctx, in.KeyID)
+	err := s.plane.RevokeSigner(ctx, in.KeyID)
+	if err == nil {
+		s.rememberSigner(in.KeyID)
+	}
+	return api.Done{}, err
 }
 
 // issuerCheck checks that the caller may act for a key, and returns the caller's name.
@@ -66,7 +70,11 @@ func (s *Server) revokeHandle(may issuerCheck) func(context.Context, api.HandleN
 			return done, err
 		}
 		note(ctx, "handle", in.KeyID+"."+in.ID[:min(len(in.ID), 64)])
-		return done, s.plane.RevokeHandle(ctx, cotal.Op{ID: digest("revoke handle", by, in.KeyID, in.ID), By: by}, in.KeyID, in.ID)
+		err = s.plane.RevokeHandle(ctx, cotal.Op{ID: digest("revoke handle", by, in.KeyID, in.ID), By: by}, in.KeyID, in.ID)
+		if holds(err) {
+			s.rememberHandle(in)
+		}
+		return done, err
 	}
 }
 

@@ -67,8 +67,8 @@ func (s *Server) takeoverInstance(ctx context.Context, in api.InstanceOperation)
 	if err != nil {
 		return api.Outcome{}, err
 	}
-	return s.orShutOut(takeover, s.takeover)(ctx, api.Operation{Who: api.Who{Name: h.Dot()}, UID: h.LifecycleUID, Epoch: in.Epoch, Creds: in.Creds,
-		Secret: in.Secret, TTL: in.TTL})
+	return s.orShutOut(takeover, s.takeoverForGood)(ctx, api.Operation{Who: api.Who{Name: h.Dot()}, UID: h.LifecycleUID, Epoch: in.Epoch,
+		Creds: in.Creds, Secret: in.Secret, TTL: in.TTL})
 }
 
 // takeoverWith takes over a lifecycle together with its instances. If an earlier takeover has moved only some of them to the next epoch, it

@@ -53,11 +53,28 @@ func (s *Server) grant(ctx context.Context, in api.GrantChange) (none api.Outcom
 		s.loginParams(decodeGrants(grants))); err != nil && status.Root != "" { // it has logged in with a token, and must still be able to
 		return none, err
 	}
+	if takesAway(status.Grants, grants) {
+		step := h.Dot() + " stays out, because it has lost grants after the backup; to admit it, run cotalctl principal takeover " + h.Dot() +
+			", and repeat cotalctl principal grant"
+		defer s.rememberEnd(ctx, h, status, step)
+	}
 	epoch, err := s.plane.Regrant(ctx, operationOn(status, takeover, fingerprint(grants)), h, grants)
 	if err != nil {
 		return none, err
 	}
 	return s.issue(ctx, in.Operation, h, epoch, true)
+}
+
+// takesAway reports whether next lacks a channel, a capability or the role of the stored grants.
+func takesAway(stored, next cotal.Params) bool {
+	for name, was := range stored {
+		items, isList := was.([]any)
+		kept, _ := next[name].([]any)
+		if isList && len(union(kept, items)) > len(kept) || !isList && !reflect.DeepEqual(was, next[name]) {
+			return true
+		}
+	}
+	return false
 }
 
 // changed returns stored grants with a change applied: first what it drops, then what it adds.

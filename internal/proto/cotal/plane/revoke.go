@@ -92,7 +92,7 @@ func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.Revo
 		}
 		err = s.revokeCredentials(ctx, rest, out.Rows)
 		if !cotal.NoRoom(err) {
-			s.remember(deferred{revocation, first.Epoch, barOf(h)}, rest...)
+			s.remember(deferred{Kind: revocation, Epoch: first.Epoch, Bar: barOf(h)}, rest...)
 		}
 	}
 	return err
@@ -104,8 +104,7 @@ func (s *Server) ensureRoot(ctx context.Context, h wire.Holder, status cotal.Sta
 	if status.State != active || status.Root != "" || pending(status) != "" {
 		return nil
 	}
-	_, err := s.plane.MintRoot(ctx, h, status.Epoch, s.config.Env.Now().Add(time.Minute))
-	return err
+	return s.plane.RecordRoot(ctx, h, status.Epoch, s.config.Env.Now().Add(time.Minute))
 }
 
 func (s *Server) revokeCredentials(ctx context.Context, creds []cotal.Credential, wasActive map[string]bool) error {

@@ -12,7 +12,7 @@ func (s *Server) routes() {
 	s.operator, s.holders = &api.Mux{Around: s.asOperator}, &api.Mux{Around: s.asHolder}
 
 	api.Activate.Handle(s.operator, s.activate)
-	api.Takeover.Handle(s.operator, s.orShutOut(takeover, s.takeover))
+	api.Takeover.Handle(s.operator, s.orShutOut(takeover, s.takeoverForGood))
 	api.Grant.Handle(s.operator, s.grant)
 	api.Retire.Handle(s.operator, s.orShutOut(retirement, s.retire))
 	api.Purge.Handle(s.operator, s.purge)

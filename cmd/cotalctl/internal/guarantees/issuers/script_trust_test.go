@@ -18,15 +18,21 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// TestTrustScripts runs the scripts about expiry, stale copies of a directory, and restores.
+// TestTrustScripts runs the scripts about expiry, stale copies of a directory, and restores. They have a free port in $PORT.
 func TestTrustScripts(t *testing.T) {
 	t.Parallel()
 	params := rig.LiveParams(t, rig.ScriptsDir+"/trust")
 	maps.Copy(params.Cmds, map[string]func(*testscript.TestScript, bool, []string){
 		"age": ageScript, "lasts": lasts, "publishes": publishes, "pushes": pushes, "stall": stall, "subjectof": subjectOf,
 	})
+	setup := params.Setup
+	params.Setup = func(env *testscript.Env) error {
+		env.Setenv("PORT", strconv.Itoa(natstest.FreePorts(t, 1)[0]))
+		return setup(env)
+	}
 	testscript.Run(t, params)
 }
 
