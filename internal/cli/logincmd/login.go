@@ -86,5 +86,8 @@ func (c *loginRevokeCmd) Run(a *app.App) error {
 
 func (c *loginRevokeCmd) run(a *app.App) error {
 	config := access.Config{Reader: c.Reader, Writer: c.Writer, Kicker: c.Kicker, AuthTimeout: c.AuthTimeout.Duration()}
+	if shared := a.Work.State; shared != nil {
+		config.Later = shared.Record
+	}
 	return c.answer(a, config, func(s *access.Session) (accessAnswer, error) { return s.Revoke(a.Ctx, c.Name, c.Row) })
 }

@@ -204,8 +204,11 @@ func (s *Session) remember(ref login.Ref) {
 	}
 	bucket, _ := rows.Revocable(s.Rules, ref) // prepare has checked it
 	account := keydir.AccountID(s.Rules.Topology.Accounts, s.Rules.Reader.Account)
-	err := keydir.AddLockout(s.Dir, s.Rules.Space, keydir.Lockout{At: s.Now(), Kind: keydir.RevokedEntry, Account: account, Bucket: bucket, Key: ref.Key})
-	if err != nil {
+	line := keydir.Lockout{At: s.Now(), Kind: keydir.RevokedEntry, Account: account, Bucket: bucket, Key: ref.Key}
+	write := func(dir string) error { return keydir.AddLockout(dir, s.Rules.Space, line) }
+	if s.Later != nil {
+		s.Later(write)
+	} else if err := write(s.Dir); err != nil {
 		fmt.Fprintf(s.Env.Notes, "cotalctl: warning: repeat this after a restore, because it is not on record: %s\n", err)
 	}
 }

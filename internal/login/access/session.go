@@ -41,6 +41,8 @@ type Config struct {
 	Plane      Plane         // may be nil
 	Records    *target.State // those of apply, if they are here and can be written
 	Remembered census.Memory // what apply knows of the servers of a target that is no directory
+	// Later takes a write to the directory, if that is only a copy of a shared state. It may be nil.
+	Later func(write func(dir string) error)
 
 	Server                           string // the URL may include a system user and password
 	Options                          []nats.Option

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -69,6 +70,26 @@ func (c *client) hurry(ctx context.Context, run func(context.Context, *Session) 
 		}
 	}
 	return err
+}
+
+// Record has write change the space directory after a command that [Peeks]. Its revocation waits for no lease, but the record of it does.
+func (s *Session) Record(write func(dir string) error) { s.records = append(s.records, write) }
+
+// saveRecords only warns if it fails, because the revocation holds on the servers.
+func (c *client) saveRecords(ctx context.Context) {
+	if len(c.records) == 0 {
+		return
+	}
+	err := errors.New("the state cannot be saved now")
+	if !c.copied {
+		c.access = Edits
+		err = c.inTurn(ctx, func(_ context.Context, s *Session) error {
+			return errors.Join(slice.Map(c.records, func(write func(string) error) error { return write(s.Path(Dir)) })...)
+		})
+	}
+	if err != nil {
+		fmt.Fprintf(c.notes, "cotalctl: warning: repeat this after a restore, because it is not on record: %s\n", err)
+	}
 }
 
 func within(answers <-chan answer, limit time.Duration) (answer, bool) {

@@ -74,6 +74,8 @@ type client struct {
 	lapsed  string    // a version whose lease has run out
 	copied  bool      // stored is the last copy that this machine has seen
 	since   time.Time // when this command began to wait for the lease
+
+	records []func(dir string) error // see [Session.Record]
 }
 
 // Use calls run with the unpacked state, and saves what it has changed. In run's context, [effect.Before] saves and takes the lease.
@@ -86,11 +88,17 @@ func (p *Pointer) Use(ctx context.Context, access Access, notes io.Writer, run f
 		return err
 	}
 	if access == Revokes || access == Peeks {
+		defer c.saveRecords(ctx)
 		return c.hurry(ctx, run)
 	}
 	if c.store, c.limit, err = p.open(ctx); err != nil {
 		return err
 	}
+	return c.inTurn(ctx, run)
+}
+
+// inTurn repeats a command until no other run is faster.
+func (c *client) inTurn(ctx context.Context, run func(context.Context, *Session) error) (err error) {
 	for err = c.read(ctx); err == nil; err = c.await(ctx) {
 		if err = c.attempt(ctx, run); !errors.Is(err, errOvertaken) {
 			break
