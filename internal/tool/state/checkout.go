@@ -51,6 +51,7 @@ type position struct {
 	ctx     context.Context
 	id      string // the last commit that touched it
 	shallow bool
+	unknown bool   // no commit has it, as if it is generated, so it is as old as its checkout
 	edited  string // a file that is not as committed, or ""
 }
 
@@ -101,7 +102,8 @@ func (c Checkout) find(ctx context.Context) (p position, err error) {
 	}
 	p.shallow = shallow == "true"
 	p.edited = p.uncommitted(ctx)
-	if p.id, err = p.commits(ctx, "-1"); p.id == "" { // a generated file is as old as its checkout
+	if p.id, err = p.commits(ctx, "-1"); p.id == "" {
+		p.unknown = true
 		p.id, err = p.git("rev-parse", "--verify", "HEAD")
 	}
 	if c.Strict && p.edited != "" { // there may be no commit at all
@@ -121,17 +123,20 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 	skipped := was.Left != nil && p.id != was.ID && p.id != newest.ID && p.isOlder(*newest)
 	follows = follows && !skipped
 	older := skipped || !follows && p.isOlder(was)
-	assumed := !follows && !older && p.shallow // by its date
+	assumed := !follows && !older && (p.shallow || p.unknown) // by its date
 	stale := !follows && !assumed
-	returns := follows && was.Departed && p.edited == "" && (unchanged || p.Reverts != nil && p.Reverts())
+	returns := !stale && was.Departed && p.edited == "" && (unchanged || p.Reverts != nil && p.Reverts())
+	amended := p.Same && stale && !older && was.Departed && p.edited == "" && !p.Strict // it has committed what was applied without one
 	switch {
-	case p.Replace:
+	case p.Replace, amended:
 	case p.Same && (stale || returns):
 		return was, "", nil
 	case stale && (p.Strict || p.undoes(was, older)):
 		return was, "", exit.Refused(fmt.Errorf("this checkout %w: %s was last applied from commit %.12s, which it lacks; nothing was changed",
 			target.ErrOutdated, show.Path(p.File), newest.ID),
 			"pull; if you mean to go back, or that commit was changed on its way here,"+replaceHint[1:])
+	case older && p.edited != "":
+		return p.departing(was), "", nil
 	case older:
 		return was, "", nil
 	case returns && p.Strict:
@@ -143,7 +148,7 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 	case returns:
 		doubt = "undoes a version that was applied without a commit"
 	case assumed && !p.Same && p.undoes(was, false):
-		doubt = fmt.Sprintf("may undo commit %.12s, and a shallow clone does not show whether it has that commit", was.ID)
+		doubt = fmt.Sprintf("may undo commit %.12s, and git cannot tell whether this version has its changes", was.ID)
 	}
 	next = was
 	if was.ID != p.id {
@@ -176,13 +181,13 @@ func (p position) checkCommitted() error {
 
 // compare reports whether the checkout has the commit that was last applied, or one that has replaced it, and whether it has no later text.
 func (p position) compare(was target.Commit) (follows, unchanged bool) {
-	if was.ID == "" || was.ID == p.id || p.has(was.ID) {
+	if was.ID == "" || was.ID == p.id {
 		return true, was.ID == p.id
 	}
-	if p.shallow {
-		return false, false
-	}
 	p.include = was.Include
+	if has := p.has(was.ID); has || p.shallow { // in a shallow clone, every commit seems to have touched the policy
+		return has, was.Departed && (p.shallow || p.precedes(p.id, was.ID)) && p.textAt(p.ctx, "HEAD") == was.Text
+	}
 	commits, _ := p.bringing(p.ctx, was.Text, was.At) // without a history it does not follow
 	replaces := func(id string) bool { return !slices.Contains(was.Earlier, id) }
 	return slices.ContainsFunc(commits, replaces), p.textAt(p.ctx, "HEAD") == was.Text
