@@ -194,6 +194,9 @@ func (c *spaceBackupCmd) spacesHere(a *app.App) (names []string, err error) {
 			names = append(names, name)
 		}
 	}
+	if len(all) > 0 && len(names) == 0 {
+		return nil, exit.Failed(fmt.Errorf("every space of %s is left out", show.Path(c.Dir)), "finish its restore or move first")
+	}
 	return names, err
 }
 

@@ -170,7 +170,8 @@ func (c *spaceRestoreCmd) find(a *app.App, store backup.Store, name string, iden
 	others := slices.DeleteFunc(append([]string{}, ids...), func(id string) bool { return id == m.ID })
 	if c.ID == "" {
 		if id := backup.BeforeLoss(a.Ctx, store, m, others); id != "" {
-			fmt.Fprintf(a.Stderr, "cotalctl: warning: the servers seem to have lost the streams of space %s before this backup; --id %s has them\n", name, id)
+			fmt.Fprintf(a.Stderr, "cotalctl: warning: the servers seem to have lost the streams of space %s after backup %s; unless you have restored "+
+				"that since, this backup lacks those messages, and --id %[2]s lacks all later ones\n", name, id)
 		}
 	}
 	return &restoration{m, int64(a.Now().Sub(m.Began).Seconds()), others, []provision.Action{}, false, r}, err
@@ -257,6 +258,7 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 		return c.prepare(a, req, r)
 	}
 	want := space.ImportRequest{Request: req, EndCredentials: c.EndCredentials}
+	want.Remembered = servers.URLs != "" && !c.NamesServers()
 	want.Checked = func(info keydir.SpaceInfo) { a.Plane.WarnOfSystemCreds(a, r.Space, info.Plane, c.Dir) }
 	change, release, err := space.Import(a.Env(), want, r.reader)
 	if c.EndCredentials && errors.Is(err, space.ErrRestored) {

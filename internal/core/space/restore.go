@@ -31,6 +31,7 @@ type ImportRequest struct {
 	StayShut bool   // the caller ends the import with Reopen
 
 	EndCredentials bool // revoke everything that was issued before the restore
+	Remembered     bool // the user has not named the request's Server
 
 	Checked func(keydir.SpaceInfo) // gets the backup's record before anything changes; may be nil
 }
@@ -54,7 +55,7 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 	i := &importer{Space: s, want: req, backup: r}
 	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.dropPlacements, i.checkDirMade, i.checkEmbedded, s.openDir,
 		i.checkDirectory, i.followLeader, i.noteExpired, i.connect, i.checkOthers, i.checkPushes, i.checkAccounts,
-		i.checkServers, i.checkSystemKeys); err != nil {
+		i.checkServers, i.checkSystemKeys, i.noteLockouts, i.noteCallout); err != nil {
 		s.Close()
 		return nil, nil, err
 	}
@@ -171,13 +172,21 @@ func (i *importer) setReplicas() error {
 		return nil
 	}
 	i.info.Replicas = i.req.Replicas
+	var changed []string
 	for _, account := range sorted.Keys(i.Streams) {
 		for n, stream := range i.Streams[account] {
+			if stream.Settings().Replicas != i.req.Replicas {
+				changed = append(changed, stream.Name)
+			}
 			var err error
 			if i.Streams[account][n], err = stream.WithReplicas(i.req.Replicas); err != nil {
 				return exit.Refused(err, "leave out --replicas, or change the durable and make a new backup")
 			}
 		}
+	}
+	if len(changed) > 0 && i.contract.Policy {
+		fmt.Fprintf(i.env.Notes, "cotalctl: note: the replicas of %s are set to %d: change them in the policy before you apply that again\n",
+			apply.Names(changed), i.req.Replicas)
 	}
 	return nil
 }

@@ -86,3 +86,12 @@ func (i *importer) checkSystemKeys() error {
 	}
 	return i.checkSystem(e)
 }
+
+// noteCallout names the service that a directory's machine may have taken with it.
+func (i *importer) noteCallout() error {
+	if i.info.Callout && !i.info.Plane && (i.note.Before == nil || i.isCopy()) {
+		fmt.Fprintf(i.env.Notes, "cotalctl: note: logins to space %s need cotalctl callout serve; if its keys.json is lost, "+
+			"first run cotalctl callout provision --rotate\n", i.name)
+	}
+	return nil
+}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -15,7 +14,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
@@ -167,23 +165,6 @@ func (i *importer) noteExpired() error {
 	}
 	if len(names) > 0 {
 		fmt.Fprintf(i.env.Notes, "cotalctl: note: messages of %s have passed their max_age by now, and are not kept\n", apply.Names(names))
-	}
-	return nil
-}
-
-// checkOthers refuses to shut the space on servers that a copy of the directory only remembers. In a drill, those are production.
-func (i *importer) checkOthers() error {
-	isCopy := i.note.Before != nil && (i.note.Partial || !i.note.Keep)
-	links := i.servers.set.Links()
-	if !isCopy || len(links) < 2 {
-		return nil
-	}
-	named := slice.Map(strings.Split(i.req.Server, ","), servermemory.Address)
-	for _, l := range links[1:] {
-		if address := servermemory.Address(l.URL); !slices.Contains(named, address) {
-			return exit.Refused(fmt.Errorf("%s remembers the server at %s, which runs, and would shut space %s too", show.Path(i.req.Dir), address, i.name),
-				"to leave it alone, as in a drill, run cotalctl broker forget "+address+" --dir "+show.Arg(i.req.Dir)+"; if it is a leaf node, add it to --server")
-		}
 	}
 	return nil
 }

@@ -149,7 +149,7 @@ func (i *importer) checkAccounts() error {
 	if !known || i.note.Before == nil {
 		return nil
 	}
-	err := i.checkEmpty()
+	err := i.checkUnused()
 	if errors.Is(err, errHoldsMessages) && i.restoredBefore() {
 		return exit.Refused(fmt.Errorf("space %s %w: a restore would replace its messages", i.name, ErrRestored),
 			"to go back to the backup once more, restore into another directory")
@@ -191,25 +191,6 @@ func (i *importer) restoredBefore() bool {
 		}
 		return nil
 	}) == nil
-}
-
-var errHoldsMessages = errors.New("a restore would replace them")
-
-func (i *importer) checkEmpty() error {
-	return i.eachAccount(snapshot.Reading(), nil, func(_ *keydir.Account, c *snapshot.Client) error {
-		names, err := c.Names(i.env.Context)
-		for _, name := range names {
-			stream, err := c.Info(i.env.Context, name)
-			if err != nil {
-				return err
-			}
-			if n := stream.State.Messages; n > 0 {
-				return exit.Refused(fmt.Errorf("stream %s holds %d messages: %w", name, n, errHoldsMessages),
-					"restore into a broker whose store does not have the space, and do not provision it first")
-			}
-		}
-		return err
-	})
 }
 
 // checkServers fails if the servers cannot read the snapshots, are too few, or lack room.

@@ -123,7 +123,7 @@ func TestBackupBeforeLossIsKeptAndNamed(t *testing.T) {
 	for range 2 {
 		transferRun(backUp...).must(t).wantNote(t, "backup "+id+" of space shop is kept", true)
 	}
-	restore("--plan").wantNote(t, "--id "+id+" has them", true)
+	restore("--plan").wantNote(t, "--id "+id+" lacks all later ones", true)
 	restore("--yes", "--id", id).wantNote(t, "seem to have lost", false)
 	js := natstest.Must(b.connect(b.user))(t)
 	orders := natstest.Must(js.Stream(t.Context(), "ORDERS"))(t)
