@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -89,7 +90,8 @@ func (c *RotateSigningKeyCmd) run(a *app.App) error {
 	}
 	defer s.Close()
 	if c.RemoveOld {
-		change, err := s.RemoveOldKey(c.Account, c.Abandon)
+		delivered := func(name string) ([]space.Delivered, error) { return jobs.Delivered(a.Work, name) }
+		change, err := s.RemoveOldKey(c.Account, c.Abandon, delivered)
 		return c.CarryOut(a, change, err)
 	}
 	change, err := s.AddKey(c.Account)

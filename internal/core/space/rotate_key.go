@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -156,10 +157,14 @@ func (o *rotation) applyNew() error {
 }
 
 // RemoveOldKey plans to remove the old signing key of one account, or of all for "". Unless abandon is set, it refuses if a user has no
-// credential from the new key.
-func (s *Space) RemoveOldKey(account string, abandon bool) (*Change, error) {
+// credential from the new key, or if a delivered file still depends on the old one.
+func (s *Space) RemoveOldKey(account string, abandon bool, find func(space string) ([]Delivered, error)) (*Change, error) {
 	o, err := s.rotation(account, true)
 	if err != nil {
+		return nil, err
+	}
+	delivered, err := find(s.name)
+	if err != nil && !abandon { // after a theft, nothing may hold the removal up
 		return nil, err
 	}
 	var head []provision.Action
@@ -167,6 +172,9 @@ func (s *Space) RemoveOldKey(account string, abandon bool) (*Change, error) {
 		act, err := s.removal(k, abandon)
 		if err != nil {
 			return nil, err
+		}
+		if act.Action == provision.Delete && !k.dropped {
+			s.addDelivered(k, &act, abandon, delivered)
 		}
 		head = append(head, act)
 	}
@@ -228,6 +236,29 @@ func (s *Space) addEndedCredentials(k *keyRotation, act *provision.Action, aband
 			"mint the credentials that you need again, or run this with --abandon"
 	}
 	return nil
+}
+
+// Delivered is a file in a folder that apply has written credentials to.
+type Delivered struct {
+	Path string
+	keydir.Issued
+}
+
+// addDelivered refuses to remove the key of a file that works. A run of apply renews only the files of its own folder.
+func (s *Space) addDelivered(k *keyRotation, act *provision.Action, abandon bool, delivered []Delivered) {
+	var paths []string
+	for _, file := range delivered {
+		works := file.Expires >= s.env.Now().Unix() && !jwtplan.IsRevoked(k.account.Claims.Revocations, file.Issued)
+		if works && file.Issuer == k.rotation.Old {
+			paths = append(paths, show.Path(file.Path))
+			act.Diff = append(act.Diff, "invalidates the file "+show.Path(file.Path))
+		}
+	}
+	if len(paths) > 0 && !abandon {
+		act.Action = provision.Refuse
+		act.Reason = fmt.Sprintf("%s is signed by the old key (%d in all): run apply with that folder, delete the file, or give it up with --abandon",
+			paths[0], len(paths))
+	}
 }
 
 func describeCredential(i keydir.Issued) string {

@@ -140,7 +140,13 @@ func (a *Apply) share(req *target.Request) error {
 	if err := req.Out.Check(); err != nil && a.OutNamed {
 		return err
 	}
-	req.Out = target.Out(shared.Path(state.Out, req.Policy.Name))
+	own := shared.Path(state.Out, req.Policy.Name)
+	if a.OutNamed {
+		if err := secrets.CheckCopies(own, string(req.Out)); err != nil {
+			return err
+		}
+	}
+	req.Out = target.Out(own)
 	written, _ := os.ReadDir(string(req.Out)) // there are none at first
 	shared.Reserve(len(req.Policy.Users) - len(slice.Filter(written, func(e os.DirEntry) bool { return e.Name()[0] != '.' })))
 	return nil

@@ -49,7 +49,6 @@ func (d *deployment) admit(req target.Request) error {
 	d.was = was
 	d.applied = applied
 	d.next = was
-	d.next.Folders = withFolders(was.Folders, d.folders)
 	d.back = map[string]string{}
 
 	v := newVersions(d.records, req.Policy)
@@ -143,6 +142,7 @@ func digestOf(policy []byte) string { return changelog.Digest(changelog.Text(pol
 
 func (d *deployment) write(policy []byte) error {
 	d.next.Policy = digestOf(policy)
+	d.next.Folders = withFolders(d.was.Folders, d.folders)
 	d.job.Work.State.SetCommit(d.records.Policy, d.next.Commit)
 	return d.records.WriteDeployment(d.next)
 }

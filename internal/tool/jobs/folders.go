@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,12 +9,16 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/secrets"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -34,7 +39,7 @@ func (d *deployment) chooseFolder(req *target.Request) error {
 	}
 	named := d.present(was.Folders, target.ByFlag)
 	usesDefault := slices.ContainsFunc(was.Folders, func(f target.Folder) bool { return f.Use == target.ByDefault })
-	forgotten := !a.OutNamed && a.Work.State == nil && len(named) == 1
+	forgotten := !a.OutNamed && a.Work.State == nil && len(named) == 1 && d.owns(was.Folders, named[0])
 	if forgotten && !usesDefault && !hasUsersOf(req.Out, req.Policy) {
 		a.OutNamed = true
 		req.Out = named[0]
@@ -52,7 +57,37 @@ func (d *deployment) chooseFolder(req *target.Request) error {
 	if a.Manifests != "" {
 		d.deliverTo(a.Manifests, target.ForManifests)
 	}
+	req.Manifests = d.manifestsIn(d.present(was.Folders, target.ForManifests), req.Policy.Name)
+	req.Disown = func() {
+		d.folders = slice.Filter(d.folders, func(f target.Folder) bool { return f.Use == target.ForManifests })
+	}
 	return nil
+}
+
+// owns tells the target that has delivered to a folder from a copy or a restored backup of it, as in a drill.
+func (d *deployment) owns(folders []target.Folder, folder target.Out) bool {
+	back := d.wayBack(string(folder))
+	own := slice.Filter(folders, func(f target.Folder) bool { return f.Home == back })
+	return slices.Contains(d.present(own, target.ByFlag), folder)
+}
+
+func (d *deployment) wayBack(folder string) string {
+	rel, err := filepath.Rel(workspace.Absolute(folder), d.base())
+	if err != nil { // on another drive
+		return d.base()
+	}
+	return filepath.ToSlash(rel)
+}
+
+// manifestsIn implements [target.Request.Manifests].
+func (d *deployment) manifestsIn(folders []target.Out, policy string) func(user string) []target.Manifest {
+	written := d.present(d.folders, target.ForManifests)
+	return func(user string) []target.Manifest {
+		return slice.Map(folders, func(folder target.Out) target.Manifest {
+			path := folder.Path(secrets.ManifestName(policy, user))
+			return target.Manifest{Path: path, Secret: secrets.CredentialIn(path), Rewritten: slices.Contains(written, folder)}
+		})
+	}
 }
 
 // uses returns those of the folders that have credential files. The record of a shared state may be from before its upload.
@@ -70,12 +105,36 @@ func hasUsersOf(folder target.Out, policy *contract.Contract) bool {
 	return slices.ContainsFunc(policy.Users, func(u contract.User) bool { return byUser[u.Name] != nil })
 }
 
-// base is where the relative paths of the record start.
-func (d *deployment) base() string {
-	if shared := d.job.Work.State; shared != nil {
-		return filepath.Dir(shared.Pointer.Path)
+func (d *deployment) base() string { return baseOf(d.job.Work, d.Home()) }
+
+// baseOf returns where the relative paths of a record start.
+func baseOf(w *workspace.Workspace, home string) string {
+	if w.State != nil {
+		return filepath.Dir(w.State.Pointer.Path)
 	}
-	return workspace.Absolute(d.Home())
+	return workspace.Absolute(home)
+}
+
+// Delivered returns the credentials that the remembered folders of a space have on this machine.
+func Delivered(w *workspace.Workspace, name string) (all []space.Delivered, err error) {
+	records := target.State{Home: space.Target{Dir: w.Dir}.Home(), Policy: name}
+	record, err := records.Deployment()
+	uses := []string{target.ByFlag, target.ByDefault, target.ForManifests}
+	if w.State != nil {
+		uses = []string{target.ForCopies, target.ForManifests}
+	}
+	for _, folder := range presentIn(baseOf(w, records.Home), record.Folders, uses) {
+		entries, unread := os.ReadDir(string(folder))
+		err = cmp.Or(err, unread)
+		for _, e := range entries {
+			path := folder.Path(e.Name())
+			token, _ := jwt.ParseDecoratedJWT(secrets.CredentialIn(path)) // other files have none
+			if claims, other := jwt.DecodeUserClaims(strings.TrimSpace(token)); other == nil {
+				all = append(all, space.Delivered{Path: path, Issued: credential.RecordOf(claims)})
+			}
+		}
+	}
+	return all, err
 }
 
 // deliverTo notes a folder of this run. Within the working directory its path is relative, so that a clone or copy has its own.
@@ -86,15 +145,19 @@ func (d *deployment) deliverTo(folder, use string) {
 	if rel, err := filepath.Rel(d.base(), path); err == nil && together {
 		path = filepath.ToSlash(rel)
 	}
-	d.folders = append(d.folders, target.Folder{Path: path, Use: use})
+	d.folders = append(d.folders, target.Folder{Path: path, Use: use, Home: d.wayBack(folder)})
 }
 
 // present returns the folders of some uses that exist on this machine.
-func (d *deployment) present(folders []target.Folder, uses ...string) (found []target.Out) {
+func (d *deployment) present(folders []target.Folder, uses ...string) []target.Out {
+	return presentIn(d.base(), folders, uses)
+}
+
+func presentIn(base string, folders []target.Folder, uses []string) (found []target.Out) {
 	for _, f := range folders {
 		path := filepath.FromSlash(f.Path)
 		if !filepath.IsAbs(path) {
-			path = filepath.Join(d.base(), path)
+			path = filepath.Join(base, path)
 		}
 		if info, err := os.Stat(path); err == nil && info.IsDir() && slices.Contains(uses, f.Use) {
 			found = slice.AppendNew(found, target.Out(show.Relative(path)))
@@ -119,7 +182,7 @@ func (d *deployment) noteOtherFolders(r target.Rollout) {
 	lacking := func(folder target.Out) (users []string) {
 		for _, c := range plan.Written {
 			there := folder.Path(filepath.Base(c.File))
-			if ended[c.Key] != nil || !secrets.SameLogin(holders()[c.User].File, there) {
+			if ended[c.Key] != nil || !secrets.SameKeys(holders()[c.User].File, there) {
 				users = append(users, c.User)
 			}
 		}

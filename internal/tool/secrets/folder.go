@@ -2,6 +2,7 @@ package secrets
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -24,6 +25,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
 )
 
 // WriteManifests makes a folder have one manifest for each of Holders. The digest in a manifest shows which to seal again.
@@ -51,6 +53,67 @@ func (t *Target) WriteManifests(ctx context.Context, policy *contract.Contract, 
 		}
 	}
 	return mirror(ctx, folder, policy.Name+".manifests", want)
+}
+
+// ManifestName returns the name of the file with a user's Secret.
+func ManifestName(policy, user string) string {
+	return Settings{}.metadata(policy, user).Name + ".yaml"
+}
+
+// CredentialIn returns the credential of a delivered file, which may be a manifest, or nil.
+func CredentialIn(path string) []byte {
+	text, _ := target.ReadFile(path) // it may be missing
+	return credentialOf(path, text)
+}
+
+func credentialOf(path string, text []byte) []byte {
+	if keys[filepath.Ext(path)] != "" {
+		return text
+	}
+	var manifest struct{ Data map[string]string }
+	if yaml.Unmarshal(text, &manifest) != nil {
+		return nil
+	}
+	for _, key := range sorted.Values(keys) {
+		if decoded, err := base64.StdEncoding.DecodeString(manifest.Data[key]); err == nil && len(decoded) > 0 {
+			return decoded
+		}
+	}
+	return nil
+}
+
+// CheckCopies refuses a folder whose files are another deployment's. own is the folder of a shared state.
+func CheckCopies(own, folder string) error {
+	entries, _ := os.ReadDir(own) // there are none at first
+	want := map[string][]byte{}
+	for _, e := range entries {
+		want[e.Name()] = CredentialIn(filepath.Join(own, e.Name()))
+	}
+	return checkOwner(folder, want, "nothing was changed")
+}
+
+// checkOwner fails if a run would replace credentials, and none of them is of an account that its own have.
+func checkOwner(folder string, want map[string][]byte, done string) error {
+	accountOf := func(text []byte) string { return credential.RecordOf(claimsIn(text)).Account }
+	own := map[string]bool{}
+	for name, text := range want {
+		own[accountOf(credentialOf(name, text))] = true
+	}
+	foreign := ""
+	for _, name := range sorted.Keys(want) {
+		path := filepath.Join(folder, name)
+		switch account := accountOf(CredentialIn(path)); {
+		case account == "" || want[name] == nil:
+		case own[account]:
+			return nil
+		default:
+			foreign = cmp.Or(foreign, path)
+		}
+	}
+	if foreign == "" {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("%s is a credential of another deployment; %s", show.Path(foreign), done), "name another folder, or move its files away")
 }
 
 // WriteCopies makes a folder have the files of Holders.
@@ -89,27 +152,33 @@ func keepRenamed(folder, list string, want map[string][]byte) {
 	}
 }
 
-// SameLogin reports whether two files have a credential of the same key, or the same password.
-func SameLogin(a, b string) bool {
+// SameKeys reports whether two files have a credential of the same user and signing key, or the same secret.
+func SameKeys(a, b string) bool {
 	textA, errA := target.ReadFile(a)
 	textB, errB := target.ReadFile(b)
-	return errA == nil && errB == nil && loginIn(textA) == loginIn(textB)
+	return errA == nil && errB == nil && loginIn(textA) == loginIn(textB) && claimsIn(textA).Issuer == claimsIn(textB).Issuer
+}
+
+// claimsIn returns empty claims for a file without a JWT.
+func claimsIn(text []byte) *jwt.UserClaims {
+	token, _ := jwt.ParseDecoratedJWT(text)
+	if claims, err := jwt.DecodeUserClaims(token); err == nil {
+		return claims
+	}
+	return &jwt.UserClaims{}
 }
 
 // loginIn returns what stays of a credential's file when it is renewed.
-func loginIn(text []byte) string {
-	token, _ := jwt.ParseDecoratedJWT(text)
-	if claims, err := jwt.DecodeUserClaims(token); err == nil {
-		return claims.Subject
-	}
-	return string(text)
-}
+func loginIn(text []byte) string { return cmp.Or(claimsIn(text).Subject, string(text)) }
 
 const listPrefix = ".cotalctl-"
 
 // mirror writes the files that differ, and removes those that an earlier call wrote and that are no longer wanted. A nil text keeps a file
 // as it is. A hidden list in the folder names the files that it may change, and is written before them.
 func mirror(ctx context.Context, folder, list string, want map[string][]byte) error {
+	if err := checkOwner(folder, want, "the policy is applied, but no file is written there"); err != nil {
+		return err
+	}
 	list = filepath.Join(folder, listPrefix+list)
 	listed, err := target.ReadFile(list)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

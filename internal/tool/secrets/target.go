@@ -10,7 +10,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -170,8 +169,8 @@ func (r *rollout) deliver() error {
 	if err != nil {
 		return err
 	}
-	if len(r.rec.Namespaces) == 0 {
-		return files.Remove(r.state.Path(recordFile))
+	if len(r.rec.Namespaces) == 0 { // without a file, a restore would bring back that of the backup
+		return r.state.WriteJSON(r.req, recordFile, record{Schema: recordSchema})
 	}
 	r.rec.Used, r.rec.Delivered = sorted.Set(sorted.Values(r.rec.Namespaces)), len(r.cluster.held) > len(d.stale) || len(d.put) > 0
 	return r.state.WriteJSON(r.req, recordFile, r.rec)

@@ -84,7 +84,7 @@ func (k *killer) run(a *app.App, op, dir string) error {
 		"endpoint":             func(s *space.Space) (*space.Change, error) { return s.ProvisionHolder(space.Endpoint, endpoint) },
 		"deprovision-endpoint": func(s *space.Space) (*space.Change, error) { return s.RemoveHolder(space.Endpoint, endpoint) },
 		"add-key":              func(s *space.Space) (*space.Change, error) { return s.AddKey("") },
-		"remove-key":           func(s *space.Space) (*space.Change, error) { return s.RemoveOldKey("", false) },
+		"remove-key":           func(s *space.Space) (*space.Change, error) { return s.RemoveOldKey("", false, noneDelivered) },
 		"rotate-system":        (*space.Space).RotateSystem,
 		"revoke": func(s *space.Space) (*space.Change, error) {
 			return s.Revoke(filepath.Join(filepath.Dir(dir), "alice.creds"), "")
@@ -188,3 +188,5 @@ func (k *killer) move(a *app.App, work string) error {
 	}
 	return c.RunIn(a, env)
 }
+
+func noneDelivered(string) ([]space.Delivered, error) { return nil, nil }

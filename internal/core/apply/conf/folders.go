@@ -52,6 +52,10 @@ func (r *planner) planCatchUp(l *login) {
 		return
 	}
 	current := l.only(l.ID)
+	rewritten := slices.ContainsFunc(r.manifestsWithOld(l), func(m target.Manifest) bool { return m.Rewritten })
+	if rewritten && current.holdsIn(r.Out) != nil {
+		l.Old.Ends = 0 // its clients get their time anew
+	}
 	outgoing := l.Old != nil && l.only(l.Old.ID).holdsIn(r.Out) != nil
 	revoked := slices.ContainsFunc(r.rec.Spent[l.User], func(spent *login) bool { return spent.file() == l.file() && spent.holdsIn(r.Out) != nil })
 	if !outgoing && !revoked {
@@ -83,10 +87,52 @@ func (r *planner) noteElsewhere(l *login) {
 	}
 }
 
+// planForeignFolder is for a new folder whose files for this policy's users are all another's, as those of another environment.
+func (r *planner) planForeignFolder(writes bool) {
+	if slices.Contains(r.Folders, r.Out) {
+		return
+	}
+	var others []string
+	for _, l := range sorted.Values(r.rec.Logins) {
+		if l.file() == "" || l.Secret != "" { // planFiles looks at those that the run writes
+			continue
+		}
+		if l.holdsIn(r.Out) != nil {
+			return
+		}
+		if r.hasOtherFile(l) {
+			others = append(others, l.User)
+		}
+	}
+	if len(others) == 0 {
+		return
+	}
+	if writes {
+		r.items = append(r.items, r.Out.Occupied(others[0]))
+		return
+	}
+	r.warn(apply.Note, "check --out: the files of "+apply.Names(others)+" in "+show.Name(string(r.Out))+" do not work here, and may be another deployment's")
+	if r.Disown != nil {
+		r.Disown()
+	}
+}
+
+// manifestsWithOld returns the Secrets that have a login's key from before a renewal.
+func (r *planner) manifestsWithOld(l *login) []target.Manifest {
+	if l.Old == nil || r.Manifests == nil {
+		return nil
+	}
+	return slice.Filter(r.Manifests(l.User), func(m target.Manifest) bool { return l.only(l.Old.ID).matchesSecret(m.Secret) })
+}
+
 // planRetirement removes the key from before a renewal, unless a folder still has it.
 func (r *planner) planRetirement(l *login) {
+	holders := slice.Map(r.manifestsWithOld(l), func(m target.Manifest) string { return m.Path })
 	if folder := r.folderWith(l.only(l.Old.ID)); folder != "" {
-		r.say(apply.Look, apply.Note, l.User, "the key from before its renewal stays valid while "+show.Name(folder.Path(l.file()))+
+		holders = append(holders, folder.Path(l.file()))
+	}
+	if len(holders) > 0 {
+		r.say(apply.Look, apply.Note, l.User, "the key from before its renewal stays valid while "+show.Name(holders[0])+
 			" has it: replace that file by the new one, or delete it")
 		return
 	}

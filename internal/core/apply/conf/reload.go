@@ -55,7 +55,7 @@ func (r *rollout) reload() error {
 	}
 	if lacking := r.lacking(); len(lacking) > 0 {
 		if stranger := r.stranger(); stranger != "" {
-			fmt.Fprintf(r.Notes, "cotalctl: warning: %s has none of this policy's logins, so it may belong to another deployment\n", stranger)
+			fmt.Fprintf(r.Notes, "cotalctl: warning: %s\n", stranger)
 		}
 		fmt.Fprintf(r.Notes, "waiting up to %s for %s to load the new configuration; run there: %s\n", r.Wait,
 			textfmt.Count(len(lacking), "server"), reloadCommand)
@@ -152,8 +152,7 @@ func (r *rollout) checkServers() error {
 		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
 		if stranger := r.stranger(); stranger != "" {
 			what += r.changedAnyway()
-			hint = "check --server and --conf: " + stranger + " has none of this policy's logins, so it may belong to another deployment; " +
-				"only if it is a server of this one, " + hint
+			hint = "check --server and --conf: " + stranger + "; only if it is a server of this one, " + hint
 		}
 		if i := slices.IndexFunc(r.servers, func(s server) bool { return !s.admits && s.id != r.home && s.id != "" }); i >= 0 {
 			hint += "; if it is a leaf node with logins of its own, run " + r.roll().Exempts(r.servers[i].name)
@@ -185,12 +184,23 @@ func (r *rollout) changedAnyway() string {
 	return "; " + r.Path + " has the change"
 }
 
-// stranger returns the URL of a server that the user has named, and that lacks even the login which earlier runs have used, or "".
+// stranger says why a server that the user has named may be the wrong one, or returns "".
 func (r *rollout) stranger() string {
-	if r.old == nil || r.Server == "" {
+	const doubt = ", so it may belong to another deployment"
+	at := slices.IndexFunc(r.servers, func(s server) bool { return !s.admits && s.err == nil && slices.Contains(r.urls(), s.url) })
+	if at < 0 || r.Server == "" {
 		return ""
 	}
-	return r.serverThat(func(s server) bool { return !s.admits && s.err == nil && slices.Contains(r.urls(), s.url) })
+	named := r.servers[at]
+	own := r.conf.Root.Get("server_name")
+	isOther := own.Text() != "" && !own.Unknown() && named.name != "" && named.name != own.Text() && !r.conf.joinsOthers()
+	switch {
+	case r.old != nil:
+		return named.url + " has none of this policy's logins" + doubt
+	case isOther:
+		return named.url + " is not the server " + own.Text() + " of this configuration" + doubt
+	}
+	return ""
 }
 
 // explainMissed adds what only this target knows to the refusal for servers that were not found.

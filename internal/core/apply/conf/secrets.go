@@ -97,6 +97,7 @@ func (r *planner) planFiles() error {
 		return nil
 	}
 	due := r.undelivered()
+	r.planForeignFolder(len(due) > 0)
 	var paths files.Paths
 	for _, l := range due {
 		if twins := paths.Claim(r.Out.Path(l.file())); twins != nil {

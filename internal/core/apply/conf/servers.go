@@ -148,6 +148,9 @@ func (r *planner) askServers() error {
 	if lacking := r.lacking(); r.rec.Digest != "" && len(lacking) > 0 {
 		r.warn(apply.Repair, "not applied on "+strings.Join(lacking, ", "))
 	}
+	if stranger := r.stranger(); stranger != "" {
+		r.warn(apply.Note, "check --server: "+stranger)
+	}
 	return r.Context.Err()
 }
 

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -63,10 +66,35 @@ func (r *Planner) RecoverUsers(gap keydir.Gap) {
 		text, _ := target.ReadFile(r.fileOf(u)) // without a seed, the credential is replaced
 		r.Roster.Users[u.Name] = &keydir.Member{Seed: seedIn(text), Values: u.Values, Issued: []keydir.Issued{i}, RenewAt: i.Expires,
 			Digest: Digest(nil)} // it is renewed, because it may be from another policy
+		if !r.issuesAlike(u, text) {
+			r.Roster.End(u.Name)
+			said = "its file has a key from after the backup with other access, so all its keys are revoked"
+		}
 		r.Plan.Warn(apply.Change, apply.KindUser, u.Name, said)
 		known[i.User] = []keydir.Issued{i}
 	}
 	r.noteUnrecorded(known)
+}
+
+// issuesAlike reports whether a credential allows what the policy would give its user now. The lost run may have had other parameters.
+func (r *Planner) issuesAlike(u contract.User, text []byte) bool {
+	issuer, errIssuer := r.trialIssuer()
+	order, errOrder := r.orderFor(u, map[string]*compile.Template{})
+	if errIssuer != nil || errOrder != nil { // PlanUsers reports it
+		return false
+	}
+	issued, err := r.Minter().Issue(order.Order, issuer)
+	if err != nil {
+		return false
+	}
+	token, _ := jwt.ParseDecoratedJWT(text) // it has been read before
+	was, errWas := jwt.DecodeUserClaims(strings.TrimSpace(token))
+	now, errNow := jwt.DecodeUserClaims(issued.JWT)
+	if errWas != nil || errNow != nil {
+		return false
+	}
+	sameScope := order.Signer.Scoped == "" || order.Signer.Scoped == was.Issuer
+	return sameScope && slices.Equal(was.Tags, now.Tags) && reflect.DeepEqual(was.UserPermissionLimits, now.UserPermissionLimits)
 }
 
 // noteUnrecorded names the other files that work and are not on record. It revokes none, because the policy may be the backup's.

@@ -33,15 +33,7 @@ func (r *Planner) tryIssuing() error {
 	if len(r.due) == 0 {
 		return nil
 	}
-	_, account, err := keydir.NewSigningKey(r.Req.Rand)
-	if err != nil {
-		return err
-	}
-	key, _, err := keydir.NewSigningKey(r.Req.Rand)
-	if err != nil {
-		return err
-	}
-	issuer, err := credential.IssuerFrom(key, account)
+	issuer, err := r.trialIssuer()
 	if err != nil {
 		return err
 	}
@@ -57,6 +49,18 @@ func (r *Planner) tryIssuing() error {
 		r.Orders = append(r.Orders, o)
 	}
 	return nil
+}
+
+func (r *Planner) trialIssuer() (*mint.Issuer, error) {
+	_, account, err := keydir.NewSigningKey(r.Req.Rand)
+	if err != nil {
+		return nil, err
+	}
+	key, _, err := keydir.NewSigningKey(r.Req.Rand)
+	if err != nil {
+		return nil, err
+	}
+	return credential.IssuerFrom(key, account)
 }
 
 // orderFor uses the profile's scoped key if that can express the user's values. templates is a cache, by profile.

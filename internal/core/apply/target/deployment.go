@@ -48,6 +48,14 @@ type Commit struct {
 type Folder struct {
 	Path string `json:"path"` // absolute, or from the target's home
 	Use  string `json:"use"`
+	Home string `json:"home"` // the way back to the target; a copy of that elsewhere does not own the folder
+}
+
+// Manifest is a user's Secret in a folder.
+type Manifest struct {
+	Path      string
+	Secret    []byte // the text of its credential, or nil
+	Rewritten bool   // by this run
 }
 
 // The values of Folder.Use.

@@ -87,6 +87,11 @@ type Request struct {
 	Notes   io.Writer               // receives progress messages while the run waits
 	Wrote   func(step string) error // see Step; may be nil
 	Begins  func() error            // called before the first change, and maybe again; may be nil
+
+	// Manifests returns a user's Secrets in the folders of earlier runs. It may be nil.
+	Manifests func(user string) []Manifest
+	// Disown keeps Out from being remembered, because it seems to belong to another deployment. It may be nil.
+	Disown func()
 }
 
 // Step reports a write or another finished step. Tests return an error here to stop the run as a kill would.

@@ -32,10 +32,15 @@ var rightDeployment = changeSuite{Name: "6 right deployment", Checks: []changeCh
 	{Name: "applied before the commit", Run: appliedBeforeCommit, NotApplicable: listsNoUsers},
 	{Name: "branch from before a hotfix", Run: branchBeforeHotfix, NotApplicable: listsNoUsers},
 	{Name: "amended first commit", Run: amendedFirstCommit},
+	{Name: "unrelated commit after a hotfix", Run: unrelatedCommitAfterHotfix, NotApplicable: withoutHotfix},
+	{Name: "hotfix in an old checkout", Run: hotfixInOldCheckout, NotApplicable: withoutHotfix},
+	{Name: "hotfix by amending", Run: hotfixByAmending, NotApplicable: withoutHotfix},
+	{Name: "generated and squashed", Run: generatedAndSquashed, NotApplicable: withoutHotfix},
 	{Name: "forgotten target", Run: forgottenTarget},
 	{Name: "forgotten --out", Run: forgottenOut, NotApplicable: listsNoUsers},
 	{Name: "another --out", Run: anotherOut, NotApplicable: listsNoUsers},
 	{Name: "no --out to infer", Run: noOutToInfer, NotApplicable: listsNoUsers},
+	{Name: "folder of another deployment", Run: folderOfAnother, NotApplicable: listsNoUsers},
 	{Name: "other environment", Run: otherEnvironment, NotApplicable: guarantee.On("a contract has no environments", onContract)},
 	{Name: "other servers", Run: otherServers},
 	{Name: "revoked by hand", Run: revokedByHand},
@@ -204,6 +209,28 @@ func noOutToInfer(t *guarantee.T, s *site) {
 	s.login("till.bob").control("news")
 }
 
+// A run with the folder of staging must neither write into it, nor later advise that.
+func folderOfAnother(t *guarantee.T, s *site) {
+	s.deploy()
+	other := newSite(t.T, s.path)
+	other.deploy()
+	before := other.digests("delivered")
+	slip := func() outcome {
+		return s.run(s.path.command(), s.path.target(), s.connection(), []string{"--out", other.file("delivered")})
+	}
+	slip().want(0, 3)
+	s.profiles["till"].users = []string{"ann", "bob"}
+	s.commit()
+	slip().want(0, 3)
+	if diff := gocmp.Diff(before, other.digests("delivered")); diff != "" {
+		t.Violated("the other deployment's folder has changed (-before +after):\n%s", diff)
+	}
+	if s.job("--renew", "till.ann").want(0).names(other.file("delivered")) {
+		t.Violated("the job advises delivering to the other deployment's folder")
+	}
+	s.login("till.bob").control("news")
+}
+
 func otherEnvironment(t *guarantee.T, s *site) {
 	s.environments = []string{"staging", "prod"}
 	s.flags = []string{"--env", "prod"}
@@ -227,6 +254,9 @@ func otherServers(t *guarantee.T, s *site) {
 	own := s.port
 	s.port = other.port
 	s.wait = shortWait
+	if !s.job("--plan").want(0, 1, 3).names("another deployment") {
+		t.Violated("the plan does not say that the server is of another deployment")
+	}
 	run := s.change().want(0, 1, 3)
 	if run.code == 0 || !run.names("refuses the credential", "applied on 0 of 1") {
 		t.Violated("the run does not say that the server has not taken the change")
