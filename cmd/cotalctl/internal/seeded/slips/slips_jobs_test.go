@@ -301,7 +301,7 @@ func (w *world) onServer() string {
 func (w *world) hotfix() {
 	w.settle()
 	w.step("uncommitted hotfix, then the old job")
-	old := job{checkout: w.clone(w.head(), "--single-branch")}
+	old := job{checkout: w.clone(w.head(), pick(w, "--single-branch", "--depth=1"))}
 	v := w.withOtherUsers()
 	w.write(w.path("work/policy.yaml"), v.text())
 	var fix job
@@ -311,6 +311,13 @@ func (w *world) hotfix() {
 	}
 	w.accepted(fix, v)
 	w.refused(old, 3, "--replace")
+	if w.oneIn(2) {
+		w.step("unrelated commit after a hotfix")
+		w.serial++
+		w.git(old.checkout, "commit", "--allow-empty", "-m", "Change something else")
+		w.refused(old, 3, "--replace")
+		w.git(old.checkout, "reset", "HEAD~")
+	}
 	w.commit(v)
 	w.runJob(job{})
 	w.refused(old, 3, "--replace")

@@ -27,14 +27,17 @@ func firstVersion() version {
 	return version{profiles: []string{"web"}, users: []string{"web.ann", "web.bob"}, grants: []string{"web.a"}, days: 1}
 }
 
-// listed includes three users who never leave, so that no change removes more than half of the users.
+// queueUser has a grant that no scoped key can express, so the account's signing key signs its credential.
+const queueUser = "queue.w"
+
+// listed includes users who never leave, so that no change removes more than half of the users.
 func (v version) listed() []string {
-	return slices.Concat(v.users, []string{"root.r", "web.one", "web.two"})
+	return slices.Concat(v.users, []string{"root.r", "web.one", "web.two", queueUser})
 }
 
 func (v version) text() string {
-	profiles := "  root: {admin: true}\n"
-	users := "  root: [r]\n"
+	profiles := "  root: {admin: true}\n  queue: {subscribe: {subject: 'jobs.{user}', queue: workers}}\n"
+	users := "  root: [r]\n  queue: [w]\n"
 	for _, profile := range v.profiles {
 		subjects := slice.Map(append(below(profile, v.grants), "own"), func(topic string) string { return "'" + profile + "." + topic + ".{user}'" })
 		profiles += fmt.Sprintf("  %s: {publish: [%s]}\n", profile, strings.Join(subjects, ", "))

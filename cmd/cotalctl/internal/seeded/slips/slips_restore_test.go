@@ -59,12 +59,41 @@ func (w *world) revokeName(user string) {
 	}
 }
 
-// rotate locks no user out, because each profile of a policy has its own key.
+// rotate tries to remove the old key after the job of only one folder. No file that a folder has may stop working.
 func (w *world) rotate() {
 	w.step("rotate signing-key")
+	w.settle()
 	w.wantExit(w.onDirectory("rotate", "signing-key"), 0)
-	w.wantExit(w.onDirectory("rotate", "signing-key", "--remove-old"), 0)
-	w.judge()
+	for _, folder := range slices.Clone(w.folders) {
+		w.runJob(job{folder: folder})
+		r := w.onDirectory("rotate", "signing-key", "--remove-old")
+		w.wantExit(r, 0, 3)
+		w.mark(recorded, func(c credential) bool { return c.user == queueUser && !w.isDelivered(c) })
+		w.judge()
+		if r.code == 0 {
+			return
+		}
+		w.step("removal of a key that another folder has")
+	}
+	w.Fatal("the old key stays although every folder has the new one")
+}
+
+func (w *world) isDelivered(c credential) bool {
+	return slices.ContainsFunc(w.folders, func(folder string) bool {
+		text, _ := os.ReadFile(w.path(folder + "/" + filepath.Base(c.file))) // the folder may lack it
+		return string(text) == c.text
+	})
+}
+
+// drill restores the backup elsewhere, and forgets --out there.
+func (w *world) drill() {
+	w.step("drill")
+	w.serial++
+	folder := fmt.Sprint("drill", w.serial)
+	w.write(w.path(folder+"/policy.yaml"), w.inForce.text())
+	w.wantExit(w.run(folder, "space", "restore", "--from", w.path("backups"), "--identity", w.path("age.key"), "--yes", "--dir", "dir"), 0)
+	w.wantExit(w.run(folder, "apply", "policy.yaml", "--yes", "--dir", "dir", "--renew", "web.one"), 3) // for the gap
+	w.runJob(job{})
 }
 
 // copyDirectory stops a broker that writes into the directory meanwhile.
@@ -121,7 +150,12 @@ func (w *world) jobInCopy() {
 
 func (w *world) restore(saved model) {
 	w.step("restore")
-	if w.target == "stock" {
+	switch {
+	case w.target != "stock" || w.stop != nil:
+	case w.oneIn(2):
+		w.step("start on the first configuration")
+		w.startConfigured()
+	default:
 		w.start()
 	}
 	r := w.onDirectory("space", "restore", "--from", w.path("backups"), "--identity", w.path("age.key"), "--yes")

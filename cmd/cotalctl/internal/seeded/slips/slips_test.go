@@ -72,7 +72,7 @@ func (w *world) play() {
 	w.mint()
 	w.draw(3, steps...)
 	saved := w.backUp()
-	w.draw(w.dice.IntN(2), w.mint, w.merge, w.revoke)
+	w.draw(w.dice.IntN(2), w.mint, w.merge, w.revoke, w.drill)
 	w.loseMachine(copied, w.oneIn(2))
 	w.draw(w.dice.IntN(3), w.mint, w.revoke, w.jobInCopy)
 	w.restore(saved)

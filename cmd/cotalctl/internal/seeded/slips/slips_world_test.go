@@ -144,6 +144,10 @@ func (w *world) start() {
 	case "stock", "state":
 		w.write(w.configFile(), w.must("broker", "config", "--dir", w.place, "--listen", w.address, "--store", w.path("store")))
 	}
+	w.startConfigured()
+}
+
+func (w *world) startConfigured() {
 	s := natstest.StartConfigured(w, w.configFile())
 	w.reloader = natstest.Reloader(w, s)
 	w.stop = func() {
