@@ -53,12 +53,46 @@ func (d *deployment) admit(req target.Request) error {
 
 	v := newVersions(d.records, req.Policy)
 	c := d.checkout(req, v)
+	last := d.lastCommit()
 	var err error
-	d.next.Commit, d.warning, err = c.Follow(req.Context, d.lastCommit())
+	d.next.Commit, d.warning, err = c.Follow(req.Context, last)
+	if err == nil {
+		err = d.followLeavers(req, c, v, last)
+	}
 	if !c.Same {
 		d.noteUndone(v, req.Kept != "" || req.Replace && d.next.Commit.Left != nil)
 	}
 	return unlessPlanned(err, d.job.Plan, req.Notes)
+}
+
+// followLeavers keeps the users out whom a hotfix has removed, until a commit has removed them too. A colleague's commit still lists them.
+func (d *deployment) followLeavers(req target.Request, c state.Checkout, v versions, last target.Commit) error {
+	var leavers []string
+	if last.Departed {
+		leavers = d.was.Leavers
+	}
+	if d.next.Commit.Departed {
+		if !c.Same && req.Kept == "" && req.Policy.Users != nil { // for a version that the target has kept, see noteUndone
+			_, leavers = split(req.Policy, sorted.Set(leavers, listedIn(v.applied())))
+		}
+		d.next.Leavers = leavers
+		return nil
+	}
+	d.next.Leavers = nil
+	back, _ := split(req.Policy, leavers)
+	if len(back) == 0 || c.Same || req.Replace {
+		return nil
+	}
+	for _, read := range c.Since(req.Context, last.ID) {
+		if committed := v.rewritten(read); committed != nil {
+			back, _ = split(committed, back)
+		}
+	}
+	if len(back) == 0 {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("this commit would bring back %s, whom a run without a commit has removed; nothing was changed", apply.Names(back)),
+		"commit the removal; if you mean to readmit, --replace applies it as it is")
 }
 
 // unlessPlanned turns a refusal into a note if the run only shows its plan, as for a pull request.

@@ -75,6 +75,27 @@ func (v versions) movesUsers(except []string) bool {
 	return false
 }
 
+// listedIn returns the names of a policy's users, sorted. The policy may be nil.
+func listedIn(policy *contract.Contract) []string {
+	if policy == nil {
+		return nil
+	}
+	return sorted.Set(slice.Map(policy.Users, func(u contract.User) string { return u.Name }))
+}
+
+// split returns the names that a policy lists, and the others.
+func split(policy *contract.Contract, names []string) (listed, others []string) {
+	all := listedIn(policy)
+	for _, name := range names {
+		if _, is := slices.BinarySearch(all, name); is {
+			listed = append(listed, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	return listed, others
+}
+
 // rewritten returns the run's policy with other texts in its files, or nil if that is no policy.
 func (v versions) rewritten(read func(name string) []byte) *contract.Contract {
 	files := policyfiles.Of(v.next)

@@ -125,7 +125,8 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 	older := skipped || !follows && p.isOlder(was)
 	assumed := !follows && !older && (p.shallow || p.unknown) // by its date
 	stale := !follows && !assumed
-	returns := !stale && was.Departed && p.edited == "" && (unchanged || p.Reverts != nil && p.Reverts())
+	supersedes := !stale && was.Departed && p.edited == "" // a commit takes the place of a text without one
+	returns := supersedes && (unchanged || p.Reverts != nil && p.Reverts())
 	amended := p.Same && stale && !older && was.Departed && p.edited == "" && !p.Strict // it has committed what was applied without one
 	switch {
 	case p.Replace, amended:
@@ -147,6 +148,8 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 			"pull, or commit the policy that should be in force")
 	case returns:
 		doubt = "undoes a version that was applied without a commit"
+	case supersedes && !p.Same && p.undoes(was, false):
+		doubt = "may undo a version that was applied without a commit"
 	case assumed && !p.Same && p.undoes(was, false):
 		doubt = fmt.Sprintf("may undo commit %.12s, and git cannot tell whether this version has its changes", was.ID)
 	}
@@ -224,14 +227,28 @@ func (p position) undoes(was target.Commit, older bool) bool {
 	if older && p.edited == "" {
 		return p.Undoes(nil)
 	}
-	fork := p.fork(was)
-	return p.Undoes(func(name string) []byte {
-		text, err := gitBytes(p.ctx, p.folder, nil, "cat-file", "blob", "--end-of-options", fork+":./"+cmp.Or(name, p.name))
-		if fork == "" || err != nil {
+	return p.Undoes(p.reader(p.fork(was)))
+}
+
+// reader reads the files of a commit, as for [Checkout.Undoes].
+func (p position) reader(commit string) func(name string) []byte {
+	return func(name string) []byte {
+		text, err := gitBytes(p.ctx, p.folder, nil, "cat-file", "blob", "--end-of-options", commit+":./"+cmp.Or(name, p.name))
+		if commit == "" || err != nil {
 			return nil
 		}
 		return text
-	})
+	}
+}
+
+// Since returns a reader for a commit, and for some later ones that have changed the policy.
+func (c Checkout) Since(ctx context.Context, commit string) []func(name string) []byte {
+	p, err := c.find(ctx)
+	if err != nil {
+		return nil
+	}
+	later, _ := p.commits(ctx, "--max-count="+strconv.Itoa(maxBehind), "--end-of-options", "^"+commit) // a shallow clone may lack it
+	return slice.Map(append(strings.Fields(later), commit), p.reader)
 }
 
 // fork returns the last commit that the checkout shares with the applied one, or "". A clone of one branch has only the record to go by.

@@ -105,6 +105,7 @@ func (r *planner) planForeignFolder(writes bool) {
 		}
 	}
 	if len(others) == 0 {
+		r.noteEmptyFolder()
 		return
 	}
 	if writes {
@@ -114,6 +115,20 @@ func (r *planner) planForeignFolder(writes bool) {
 	r.warn(apply.Note, "check --out: the files of "+apply.Names(others)+" in "+show.Name(string(r.Out))+" do not work here, and may be another deployment's")
 	if r.Disown != nil {
 		r.Disown()
+	}
+}
+
+// noteEmptyFolder is for a new folder that gets none of the files which exist.
+func (r *planner) noteEmptyFolder() {
+	for _, l := range sorted.Values(r.rec.Logins) {
+		if l.file() == "" || l.Secret != "" {
+			continue
+		}
+		if from := r.folderWith(l); from != "" {
+			r.warn(apply.Note, show.Name(string(r.Out))+" gets only new secrets, because a configuration keeps none: copy the others from "+
+				show.Name(string(from)))
+		}
+		return
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
@@ -184,17 +185,24 @@ func (r *rollout) changedAnyway() string {
 	return "; " + r.Path + " has the change"
 }
 
-// stranger says why a server that the user has named may be the wrong one, or returns "".
+// stranger says why a server that the user has named, now or in an earlier run, may be the wrong one, or returns "".
 func (r *rollout) stranger() string {
 	const doubt = ", so it may belong to another deployment"
-	at := slices.IndexFunc(r.servers, func(s server) bool { return !s.admits && s.err == nil && slices.Contains(r.urls(), s.url) })
-	if at < 0 || r.Server == "" {
+	at := slices.IndexFunc(r.servers, func(s server) bool {
+		given := r.Server != "" && slices.Contains(r.urls(), s.url)
+		remembered := !slices.Contains(r.addresses, s.url)
+		return !s.admits && s.err == nil && (given || remembered)
+	})
+	if at < 0 {
 		return ""
 	}
 	named := r.servers[at]
 	own := r.conf.Root.Get("server_name")
 	isOther := own.Text() != "" && !own.Unknown() && named.name != "" && named.name != own.Text() && !r.conf.joinsOthers()
 	switch {
+	case r.old != nil && !slices.Contains(r.addresses, named.url):
+		return named.url + ", which an earlier run has named, has none of this policy's logins" + doubt + "; if so, add --forget-server " +
+			show.Arg(named.String())
 	case r.old != nil:
 		return named.url + " has none of this policy's logins" + doubt
 	case isOther:

@@ -25,6 +25,7 @@ type Deployment struct {
 	Commit  Commit   `json:"commit,omitzero"`
 	Policy  string   `json:"policy,omitempty"`  // the digest of the stored text, which shows a run of version 1.0
 	Undone  []string `json:"undone,omitempty"`  // digests of the changes that a way back has taken out
+	Leavers []string `json:"leavers,omitempty"` // the users who were removed without a commit
 	Folders []Folder `json:"folders,omitempty"` // the one that was last used comes first
 }
 

@@ -93,7 +93,11 @@ func (req Request) CheckFolder(home, folder string) error {
 		req.LeaveEnvironment = cmp.Or(req.LeaveEnvironment, State{Home: home, Policy: req.Policy.Name}.Environment())
 	}
 	was, _ := ReadFile(req.folderMark(folder)) // a new folder has none
-	return req.Accept(folder, strings.TrimSpace(string(was)))
+	if err := req.Accept(folder, strings.TrimSpace(string(was))); err != nil {
+		return exit.Refused(errors.Unwrap(err), "give each environment its own --out and --manifests; if it was renamed, add --leave-env "+
+			strings.TrimSpace(string(was)))
+	}
+	return nil
 }
 
 // MarkFolder notes the environment in such a folder.

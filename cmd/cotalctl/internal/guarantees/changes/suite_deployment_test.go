@@ -34,6 +34,8 @@ var rightDeployment = changeSuite{Name: "6 right deployment", Checks: []changeCh
 	{Name: "amended first commit", Run: amendedFirstCommit},
 	{Name: "unrelated commit after a hotfix", Run: unrelatedCommitAfterHotfix, NotApplicable: withoutHotfix},
 	{Name: "hotfix in an old checkout", Run: hotfixInOldCheckout, NotApplicable: withoutHotfix},
+	{Name: "colleague's commit after a hotfix", Run: colleagueAfterHotfix, NotApplicable: listsNoUsers},
+	{Name: "return after a committed hotfix", Run: returnAfterCommittedHotfix, NotApplicable: withoutHotfix},
 	{Name: "hotfix by amending", Run: hotfixByAmending, NotApplicable: withoutHotfix},
 	{Name: "generated and squashed", Run: generatedAndSquashed, NotApplicable: withoutHotfix},
 	{Name: "forgotten target", Run: forgottenTarget},

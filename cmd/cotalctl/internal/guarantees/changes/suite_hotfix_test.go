@@ -52,6 +52,36 @@ func hotfixInOldCheckout(t *guarantee.T, s *site) {
 	s.wantRefused(t, "was applied without a commit")
 }
 
+// The colleague has not seen the hotfix, and changes another line.
+func colleagueAfterHotfix(t *guarantee.T, s *site) {
+	s.deployWithBob()
+	s.editUsers("ann")
+	s.job("--replace").want(0)
+	s.profiles["till"].users = []string{"ann", "bob"}
+	s.profiles["packer"].publish = []string{"packed", "labels"}
+	s.commit()
+	s.wantRefused(t, "would bring back till.bob")
+	s.profiles["till"].users = []string{"ann"}
+	s.change().want(0)
+	s.login("packer").control("labels")
+	s.profiles["till"].users = []string{"ann", "bob"}
+	s.change().want(0)
+	s.login("till.bob").control("news")
+}
+
+// No job has run on the commit with the hotfix, but the history shows it.
+func returnAfterCommittedHotfix(t *guarantee.T, s *site) {
+	s.deployWithBob()
+	s.editUsers("ann")
+	s.job().want(0)
+	s.commit()
+	s.profiles["till"].users = []string{"ann", "bob", "eve"}
+	if s.change().want(0, 3).code != 0 {
+		t.Violated("a user who is listed again on purpose is refused")
+	}
+	s.login("till.bob").control("news")
+}
+
 func hotfixByAmending(t *guarantee.T, s *site) {
 	s.deploy()
 	s.profiles["till"].users = []string{"ann", "bob"}

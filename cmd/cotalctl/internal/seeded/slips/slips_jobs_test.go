@@ -318,6 +318,14 @@ func (w *world) hotfix() {
 		w.refused(old, 3, "--replace")
 		w.git(old.checkout, "reset", "HEAD~")
 	}
+	if len(v.users) < len(w.head().users) {
+		w.step("colleague's commit after a hotfix")
+		other := w.head()
+		other.days++
+		j := job{checkout: w.clone(w.head(), pick(w, "--single-branch", "--depth=1"))}
+		w.commitIn(j.checkout, other)
+		w.refused(j, 3, "--replace")
+	}
 	w.commit(v)
 	w.runJob(job{})
 	w.refused(old, 3, "--replace")
