@@ -38,3 +38,6 @@ func (d *Dir) EditGap(space string, change func(*Gap)) error {
 	}
 	return d.writeNote(gapRel(space), g)
 }
+
+// Covers reports whether a time lies in the gap.
+func (g Gap) Covers(at int64) bool { return g.From <= at && at <= g.To }

@@ -51,7 +51,14 @@ func (r *resolver) recordsCalled(name string) ([]keydir.Issued, error) {
 		return name != "" && slices.Contains(names, name)
 	})
 	names := holderNames(found)
-	ledgered := r.info.Plane && slices.ContainsFunc(found, func(i keydir.Issued) bool { return tagOf(i, "credential") == i.User })
+	gap, err := r.dir.Gap(r.name)
+	if err != nil {
+		return nil, err
+	}
+	ledgered := r.info.Plane && slices.ContainsFunc(found, func(i keydir.Issued) bool {
+		forgotten := gap.Open(r.env.Now()) && gap.Covers(i.IssuedAt) // the plane may not even know its principal
+		return tagOf(i, "credential") == i.User && !forgotten
+	})
 	switch {
 	case ledgered && !slices.ContainsFunc(found, func(i keydir.Issued) bool { return tagOf(i, "endpoint") == "" }):
 		arg := show.Arg(tagOf(found[0], "endpoint"))

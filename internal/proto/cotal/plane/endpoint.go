@@ -183,9 +183,13 @@ func (s *Server) removeEndpoint(ctx context.Context, in api.InstanceName) ([]str
 	head, names, _ := s.selectInstances(ctx, in) // Remove reports the error
 	for _, name := range names {
 		h, before, err := s.find(ctx, api.Operation{Who: api.Who{Name: head.Owner + "." + head.Instances[name]}})
-		if err == nil { // an unfinished registration may have no principal
-			defer s.rememberEnd(ctx, h, before, "")
+		if err != nil { // an unfinished registration may have no principal
+			continue
 		}
+		if err := s.revokeForgotten(ctx, h); err != nil {
+			return nil, err
+		}
+		defer s.rememberEnd(ctx, h, before, "")
 	}
 	return s.registrar.Remove(ctx, in.Endpoint, in.Instance)
 }

@@ -120,6 +120,27 @@ func (s *Server) repeatLockouts(context.Context) error {
 	return keydir.AddLockout(s.space.Dir.Path(), s.space.Name, keydir.Lockout{At: s.config.Env.Now(), Kind: keydir.Repeated})
 }
 
+// revokeForgotten revokes the files of a lifecycle that a restore has taken out of the ledger. The directory may still have their records.
+func (s *Server) revokeForgotten(ctx context.Context, h wire.Holder) error {
+	now := s.config.Env.Now()
+	gap, err := s.space.Dir.Gap(s.space.Name)
+	if err != nil || !gap.Open(now) {
+		return err
+	}
+	issued, err := s.space.Dir.Issued(s.space.Name, now)
+	forgotten := slice.Filter(issued, func(i keydir.Issued) bool {
+		own := slices.Contains(i.Tags, "uid:"+h.LifecycleUID) || slices.Contains(i.Tags, "instance:"+h.Actor)
+		return own && gap.Covers(i.IssuedAt)
+	})
+	if err != nil || len(forgotten) == 0 {
+		return err
+	}
+	if err := s.space.Revoke(ctx, forgotten); err != nil {
+		return api.Errorf(api.Unavailable, "make sure that every server is running", "revoke the files of %s from after the backup: %v", h.Dot(), err)
+	}
+	return nil
+}
+
 // holds reports whether an operation is done, or only waits for a server. The plane finishes such an operation by itself.
 func holds(err error) bool {
 	return err == nil || cotal.CodeOf(err) == cotal.Unavailable && !cotal.NoRoom(err)

@@ -103,6 +103,9 @@ func (s *Server) takeover(ctx context.Context, in api.Operation) (none api.Outco
 			return none, err
 		}
 	}
+	if err := s.revokeForgotten(ctx, h); err != nil {
+		return none, err
+	}
 	if instances, err := s.instancesOf(ctx, h, status); err != nil {
 		return none, err
 	} else if len(instances) > 0 {
@@ -131,6 +134,9 @@ func (s *Server) retire(ctx context.Context, in api.Operation) (none api.Outcome
 		return none, err
 	}
 	changed := status.State != retired
+	if err := s.revokeForgotten(ctx, h); err != nil {
+		return none, err
+	}
 	if err := s.removeInstances(ctx, h, status); err != nil {
 		return none, err
 	}

@@ -1,6 +1,7 @@
 package plane
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -23,14 +24,19 @@ func (s *Server) revokeLogin(ctx context.Context, in api.LoginRevocation) (api.R
 		return out, api.Errorf(api.BadRequest, "", "the request must have either name or rows")
 	}
 	if in.Name != "" {
-		err := s.withRoom(ctx, func() error {
+		h, _, err := s.find(ctx, api.Operation{Who: api.Who{Name: in.Name}})
+		if err != nil {
+			return out, err
+		}
+		unrevoked := s.revokeForgotten(ctx, h) // the entries must not wait for a server that is away
+		err = s.withRoom(ctx, func() error {
 			clear(out.Rows) // it skips those that an earlier attempt has listed
 			return s.revokePrincipal(ctx, in.Name, &out)
 		})
 		if cotal.NoRoom(err) {
 			err = s.shutOut(ctx, revocation, api.Operation{Who: api.Who{Name: in.Name}}, err)
 		}
-		return out, err
+		return out, cmp.Or(err, unrevoked)
 	}
 	var creds []cotal.Credential
 	err := s.withRoom(ctx, func() (err error) {
