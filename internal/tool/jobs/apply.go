@@ -80,6 +80,9 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 		err = into.admit(*req)
 	}
 	if err == nil {
+		err = into.checkOwners(*req)
+	}
+	if err == nil {
 		err = loader.CheckRecorded(into.records, req.Policy, a.File)
 	}
 	if err != nil {
@@ -140,13 +143,7 @@ func (a *Apply) share(req *target.Request) error {
 	if err := req.Out.Check(); err != nil && a.OutNamed {
 		return err
 	}
-	own := shared.Path(state.Out, req.Policy.Name)
-	if a.OutNamed {
-		if err := secrets.CheckCopies(own, string(req.Out)); err != nil {
-			return err
-		}
-	}
-	req.Out = target.Out(own)
+	req.Out = target.Out(shared.Path(state.Out, req.Policy.Name))
 	written, _ := os.ReadDir(string(req.Out)) // there are none at first
 	shared.Reserve(len(req.Policy.Users) - len(slice.Filter(written, func(e os.DirEntry) bool { return e.Name()[0] != '.' })))
 	return nil

@@ -64,6 +64,20 @@ func (d *deployment) chooseFolder(req *target.Request) error {
 	return nil
 }
 
+// checkOwners looks at the folders of copies and manifests that no earlier run has used. Each target checks the request's Out itself.
+func (d *deployment) checkOwners(req target.Request) error {
+	known := d.present(d.was.Folders, target.ForCopies, target.ForManifests)
+	for _, folder := range d.present(d.folders, target.ForCopies, target.ForManifests) {
+		if slices.Contains(known, folder) {
+			continue
+		}
+		if err := secrets.CheckOwner(string(folder), string(req.Out), req.Policy, d.applied == nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // owns tells the target that has delivered to a folder from a copy or a restored backup of it, as in a drill.
 func (d *deployment) owns(folders []target.Folder, folder target.Out) bool {
 	back := d.wayBack(string(folder))

@@ -63,10 +63,6 @@ func ManifestName(policy, user string) string {
 // CredentialIn returns the credential of a delivered file, which may be a manifest, or nil.
 func CredentialIn(path string) []byte {
 	text, _ := target.ReadFile(path) // it may be missing
-	return credentialOf(path, text)
-}
-
-func credentialOf(path string, text []byte) []byte {
 	if keys[filepath.Ext(path)] != "" {
 		return text
 	}
@@ -82,38 +78,45 @@ func credentialOf(path string, text []byte) []byte {
 	return nil
 }
 
-// CheckCopies refuses a folder whose files are another deployment's. own is the folder of a shared state.
-func CheckCopies(own, folder string) error {
-	entries, _ := os.ReadDir(own) // there are none at first
-	want := map[string][]byte{}
-	for _, e := range entries {
-		want[e.Name()] = CredentialIn(filepath.Join(own, e.Name()))
-	}
-	return checkOwner(folder, want, "nothing was changed")
-}
-
-// checkOwner fails if a run would replace credentials, and none of them is of an account that its own have.
-func checkOwner(folder string, want map[string][]byte, done string) error {
-	accountOf := func(text []byte) string { return credential.RecordOf(claimsIn(text)).Account }
-	own := map[string]bool{}
-	for name, text := range want {
-		own[accountOf(credentialOf(name, text))] = true
-	}
+// CheckOwner refuses a folder of copies or manifests if it has credentials of a policy's users, and none is like those in the target's own
+// folder. first says that the target has issued none yet.
+func CheckOwner(folder, own string, policy *contract.Contract, first bool) error {
 	foreign := ""
-	for _, name := range sorted.Keys(want) {
-		path := filepath.Join(folder, name)
-		switch account := accountOf(CredentialIn(path)); {
-		case account == "" || want[name] == nil:
-		case own[account]:
+	for _, u := range policy.Users {
+		path, theirs := fileOf(folder, policy.Name, u.Name)
+		if theirs == nil {
+			continue
+		}
+		_, ours := fileOf(own, policy.Name, u.Name)
+		if ours != nil && originOf(ours) == originOf(theirs) {
 			return nil
-		default:
+		}
+		if ours != nil || first {
 			foreign = cmp.Or(foreign, path)
 		}
 	}
 	if foreign == "" {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("%s is a credential of another deployment; %s", show.Path(foreign), done), "name another folder, or move its files away")
+	return exit.Refused(fmt.Errorf("%s seems to be a credential of another deployment; nothing was changed", show.Path(foreign)),
+		"name another folder; if those files are no longer in use, delete them")
+}
+
+// fileOf finds a user's credential in a folder. The text is nil if there is none.
+func fileOf(folder, policy, user string) (path string, text []byte) {
+	names := slice.Map(sorted.Keys(keys), func(extension string) string { return user + extension })
+	for _, name := range append(names, ManifestName(policy, user)) {
+		path = filepath.Join(folder, name)
+		if text = CredentialIn(path); text != nil {
+			break
+		}
+	}
+	return path, text
+}
+
+// originOf returns the account of a JWT. Any other secret stands for itself.
+func originOf(text []byte) string {
+	return cmp.Or(credential.RecordOf(claimsIn(text)).Account, strings.TrimSpace(string(text)))
 }
 
 // WriteCopies makes a folder have the files of Holders.
@@ -176,9 +179,6 @@ const listPrefix = ".cotalctl-"
 // mirror writes the files that differ, and removes those that an earlier call wrote and that are no longer wanted. A nil text keeps a file
 // as it is. A hidden list in the folder names the files that it may change, and is written before them.
 func mirror(ctx context.Context, folder, list string, want map[string][]byte) error {
-	if err := checkOwner(folder, want, "the policy is applied, but no file is written there"); err != nil {
-		return err
-	}
 	list = filepath.Join(folder, listPrefix+list)
 	listed, err := target.ReadFile(list)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -157,7 +157,7 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 	if was.ID != p.id {
 		next = p.describe()
 	}
-	if was.ID != p.id && was.ID != "" && !stale {
+	if was.ID != p.id && was.ID != "" && (!stale || amended) {
 		for _, id := range append([]string{was.ID}, was.Behind...) {
 			next.Behind = slice.AppendNew(next.Behind, id)
 		}
@@ -219,7 +219,7 @@ func (p position) parents() (ids []string) {
 
 // isOlder tells a checkout from before a commit from one of another branch.
 func (p position) isOlder(was target.Commit) bool {
-	byDate := p.shallow && p.committedAt("HEAD") < was.At
+	byDate := (p.shallow || p.unknown) && p.committedAt("HEAD") < was.At
 	return byDate || slices.Contains(was.Behind, p.id) || p.precedes(p.id, was.ID)
 }
 

@@ -43,6 +43,7 @@ var rightDeployment = changeSuite{Name: "6 right deployment", Checks: []changeCh
 	{Name: "another --out", Run: anotherOut, NotApplicable: listsNoUsers},
 	{Name: "no --out to infer", Run: noOutToInfer, NotApplicable: listsNoUsers},
 	{Name: "folder of another deployment", Run: folderOfAnother, NotApplicable: listsNoUsers},
+	{Name: "manifests of another deployment", Run: manifestsOfAnother, NotApplicable: listsNoUsers},
 	{Name: "other environment", Run: otherEnvironment, NotApplicable: guarantee.On("a contract has no environments", onContract)},
 	{Name: "other servers", Run: otherServers},
 	{Name: "revoked by hand", Run: revokedByHand},
@@ -231,6 +232,22 @@ func folderOfAnother(t *guarantee.T, s *site) {
 		t.Violated("the job advises delivering to the other deployment's folder")
 	}
 	s.login("till.bob").control("news")
+}
+
+func manifestsOfAnother(t *guarantee.T, s *site) {
+	s.deploy()
+	other := newSite(t.T, s.path)
+	other.deploy()
+	other.job("--manifests", "sealed").want(0)
+	before := other.digests("sealed")
+	s.job("--manifests", other.file("sealed"), "--renew", "till.ann").want(0, 3)
+	if diff := gocmp.Diff(before, other.digests("sealed")); diff != "" {
+		t.Violated("the other deployment's folder has changed (-before +after):\n%s", diff)
+	}
+	if s.job("--manifests", "sealed", "--renew", "till.ann").want(0).names(other.file("sealed")) {
+		t.Violated("the job advises delivering to the other deployment's folder")
+	}
+	s.job("--manifests", "sealed", "--renew", "till.ann", "--renew", "packer.ann", "--renew", "root.ann").want(0)
 }
 
 func otherEnvironment(t *guarantee.T, s *site) {

@@ -89,8 +89,12 @@ func hotfixByAmending(t *guarantee.T, s *site) {
 	bob := s.login("till.bob").control("news")
 	s.editUsers("ann", "bob", "eve")
 	s.job().want(0)
+	s.git("branch", "replaced")
 	s.git("commit", "--all", "--amend", "--no-edit")
 	s.job().want(0)
+	s.git("checkout", "replaced")
+	s.wantRefused(t, "this checkout is out of date")
+	s.git("checkout", "-")
 	s.profiles["till"].users = []string{"ann", "eve"}
 	if s.change().want(0, 3).code != 0 || bob.may("news") {
 		t.Violated("the newest checkout cannot remove a user")
