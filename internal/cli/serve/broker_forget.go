@@ -2,12 +2,14 @@ package serve
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -39,8 +41,17 @@ func (c *brokerForgetCmd) run(a *app.App) error {
 	if len(removed) == 0 {
 		app.PrintLines(a.Stdout, fmt.Sprintf("no server on record is called %q; a cluster of that name is no longer missed", connect.Redacted(c.Name)),
 			"a server that catches up by itself is not on record: state how many are left with --servers")
+		if addresses := space.RecordedAddresses(c.Dir); addresses != "" {
+			app.PrintLines(a.Stderr, "cotalctl: note: a server that runs alone is on record by its address: "+addresses)
+		}
 		return nil
 	}
 	app.PrintLines(a.Stdout, "forgot "+strings.Join(removed, ", "))
+	for url := range strings.SplitSeq(a.Work.RememberedURLs(), ",") {
+		if slices.Contains(removed, "address "+servermemory.Address(url)) {
+			app.PrintLines(a.Stderr, "cotalctl: warning: a command without --server still goes to "+url+", and puts it back on record; "+
+				"give the next one --server and --remember")
+		}
+	}
 	return nil
 }

@@ -136,7 +136,9 @@ func (c *spaceRestoreCmd) run(a *app.App) error {
 			return err
 		}
 	}
-	if old := a.Work.RemembersOther(servers.URLs); old != "" && !c.Remember && len(failures.Failed) < len(names) {
+	old := a.Work.RememberedURLs()
+	elsewhere := old != "" && servers.URLs != "" && old != connect.Redacted(servers.URLs)
+	if elsewhere && !c.Remember && len(failures.Failed) < len(names) {
 		app.PrintLines(a.Stderr, "cotalctl: warning: later commands still go to "+old+"; to change that, give one of them --server "+
 			show.Arg(connect.Redacted(servers.URLs))+" --remember")
 	}

@@ -26,6 +26,8 @@ type Restoring struct {
 	Keep    bool       `json:"keep,omitempty"`    // the directory's version leads
 	Partial bool       `json:"partial,omitempty"` // but it may lack records
 	Seeds   []string   `json:"seeds,omitempty"`   // public keys of the seeds that the restore added
+
+	EndCredentials bool `json:"end_credentials,omitempty"` // a run of this restore has asked for that
 }
 
 func restoringRel(space string) string { return filepath.Join("spaces", space, restoringFile) }

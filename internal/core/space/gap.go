@@ -90,7 +90,7 @@ func (s *Space) endGap(secretsToo bool) error {
 // settleCredentials ends all credentials if the request says so, and otherwise records the gap since the backup. The directory that has
 // made the backup has no gap, unless the space has a plane: the plane's ledger is in the restored streams.
 func (i *importer) settleCredentials() error {
-	if !i.want.EndCredentials {
+	if !i.note.EndCredentials {
 		if i.note.Keep && !i.note.Partial && !i.info.Plane {
 			return nil
 		}
@@ -113,6 +113,9 @@ func (i *importer) settleCredentials() error {
 	}
 	if len(i.contract.Users) > 0 {
 		fmt.Fprintln(i.env.Notes, "cotalctl: note: a listed user gets one from cotalctl apply --renew NAME, and all of a profile with --renew PROFILE --force")
+	}
+	if i.info.Callout && !i.info.Plane {
+		fmt.Fprintln(i.env.Notes, "cotalctl: note: the callout admits nobody until you run cotalctl callout provision, and restart it")
 	}
 	return i.endGap(true)
 }

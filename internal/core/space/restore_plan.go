@@ -35,7 +35,7 @@ func (i *importer) claims() map[string]*jwt.AccountClaims {
 
 // checkDirectory fails if the space's name or an account key belongs to another space. It also finds where an earlier run stopped.
 func (i *importer) checkDirectory() error {
-	i.note = &keydir.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored")}
+	i.note = &keydir.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored"), EndCredentials: i.want.EndCredentials}
 	if i.dir == nil {
 		return nil
 	}
@@ -78,6 +78,10 @@ func (i *importer) resume(earlier *keydir.Restoring) error {
 	case other:
 		earlier.Backup, earlier.Done, earlier.Stage = i.note.Backup, nil, min(earlier.Stage, keydir.RestoreStreams)
 	}
+	if earlier.EndCredentials && !i.want.EndCredentials {
+		fmt.Fprintln(i.env.Notes, "cotalctl: note: the unfinished restore had --end-credentials, so this run ends them")
+	}
+	earlier.EndCredentials = earlier.EndCredentials || i.want.EndCredentials
 	i.note, i.again = earlier, earlier.Stage >= keydir.RestoreStreams
 	if other && earlier.Keep { // otherwise the directory's version is gone already
 		return i.chooseLeader()

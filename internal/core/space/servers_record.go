@@ -171,3 +171,13 @@ func ownServers(d *keydir.Dir, urls string) (list string, stranger bool) {
 	isOwn := func(url string) bool { return slices.Contains(own, servermemory.Address(url)) }
 	return textfmt.Some(own, 5), !slices.ContainsFunc(strings.Split(connect.Redacted(urls), ","), isOwn)
 }
+
+// RecordedAddresses lists the addresses that a directory has on record, for a hint.
+func RecordedAddresses(dir string) string {
+	d, err := keydir.OpenRecords(dir)
+	if err != nil {
+		return ""
+	}
+	list, _ := ownServers(d, "")
+	return list
+}

@@ -113,12 +113,9 @@ func (w *Workspace) Known(ctx context.Context) string {
 	return ""
 }
 
-// RemembersOther returns the remembered URLs if a run has named others, or "".
-func (w *Workspace) RemembersOther(urls string) string {
-	known, _ := readConnection(w.record()) // Servers has reported the error
-	if urls == "" || known.URL == connect.Redacted(urls) {
-		return ""
-	}
+// RememberedURLs returns those of the remembered connection, or "".
+func (w *Workspace) RememberedURLs() string {
+	known, _ := readConnection(w.record()) // the commands that connect report a damaged record
 	return known.URL
 }
 

@@ -71,6 +71,29 @@ func (b *transferBroker) storeOrder() {
 	natstest.Must(js.Publish(b.t.Context(), "orders", nil))(b.t)
 }
 
+// The second run has forgotten the flag.
+func TestKilledRestoreStillEndsCredentials(t *testing.T) {
+	t.Parallel()
+	from := transferStart(t, "shop", transferSetup{})
+	from.apply("shop", ordersFor("2h"))
+	from.storeOrder()
+	to := &transferBroker{t: t, dir: from.copyOfDir()}
+	restore := transferByRestore(t, from, to)
+	natstest.Must(from.connect(from.user))(t)
+	from.servers.Stop(0)
+
+	to.servers = natstest.StartServers(t, spaceservers.Plan(t, natstest.Must(keydir.Open(to.dir))(t), 1))
+	s := &transferScene{T: &guarantee.T{T: t}, to: to}
+	s.harness = func(*testing.T, *transferBroker, *transferBroker) []string {
+		return append(restore, "--server", to.url, "--end-credentials")
+	}
+	s.killAt(transferFirstStream)
+	transferRun(append(restore, "--server", to.url)...).must(t).wantNote(t, "had --end-credentials", true)
+	if _, err := to.connect(from.user); err == nil {
+		t.Error("a credential from before the restore still works")
+	}
+}
+
 // The copy of the directory leads over the first backup, but not over the second, in which a profile is gone.
 func TestKilledRestoreResumesWithNewerBackup(t *testing.T) {
 	t.Parallel()
