@@ -108,6 +108,10 @@ func (v Verdict) Err(done string) error {
 	case Impossible:
 		return refuse(fmt.Errorf("%s cannot be applied", names), "the lines with ! say why")
 	case Drifted:
+		if slices.ContainsFunc(v.Items, func(i Item) bool { return i.Foreign }) {
+			return exit.Refused(errors.New("a server lacks the policy, and may belong to another deployment"),
+				"check --server; only if it is right, run this without --plan")
+		}
 		return exit.Refused(fmt.Errorf("changed since the last apply: %s", names), "run it without --plan to repair that")
 	case Obstructed:
 		return refuse(InTheWay(v.Items), InTheWayHint)

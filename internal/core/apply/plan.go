@@ -77,6 +77,7 @@ type Item struct {
 	Absent   bool    `json:"-"`                  // true if the item is a store with manage: false that does not exist
 	OfGrants bool    `json:"-"`                  // new grants do this to a consumer, so it happens even if the stores are left as they are
 	Slip     bool    `json:"-"`                  // it needs --force only because it looks like a mistake, which a revert is not
+	Foreign  bool    `json:"-"`                  // a server lacks the policy, and may belong to another deployment
 }
 
 // AllStores is the name of an item about every store.

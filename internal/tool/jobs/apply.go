@@ -166,7 +166,7 @@ func (a *Apply) handOut(from *secrets.Target, req target.Request, out string) er
 			}
 		}
 		for _, folder := range a.folders(out) {
-			if err == nil {
+			if _, absent := os.Stat(folder); err == nil && absent == nil { // a policy may list no users
 				err = req.MarkFolder(folder)
 			}
 		}
@@ -174,12 +174,12 @@ func (a *Apply) handOut(from *secrets.Target, req target.Request, out string) er
 	})
 }
 
-// folders returns those that handOut writes.
+// folders returns those that the user has chosen for credentials. Each belongs to one environment.
 func (a *Apply) folders(out string) (all []string) {
 	if a.Manifests != "" {
 		all = append(all, a.Manifests)
 	}
-	if a.Work.State != nil && a.OutNamed {
+	if a.OutNamed {
 		all = append(all, out)
 	}
 	return all

@@ -145,10 +145,12 @@ func (r *planner) askServers() error {
 		}
 		return connect.Explained("server "+first.url, first.err)
 	}
+	stranger := r.stranger()
 	if lacking := r.lacking(); r.rec.Digest != "" && len(lacking) > 0 {
-		r.warn(apply.Repair, "not applied on "+strings.Join(lacking, ", "))
+		r.plan.Add(apply.Item{Mark: apply.Look, Kind: apply.KindPolicy, Name: r.Policy.Name, Effect: apply.Repair,
+			Text: "not applied on " + strings.Join(lacking, ", "), Foreign: stranger != ""})
 	}
-	if stranger := r.stranger(); stranger != "" {
+	if stranger != "" {
 		r.warn(apply.Note, "check --server: "+stranger)
 	}
 	return r.Context.Err()

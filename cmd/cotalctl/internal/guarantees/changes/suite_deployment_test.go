@@ -45,6 +45,7 @@ var rightDeployment = changeSuite{Name: "6 right deployment", Checks: []changeCh
 	{Name: "folder of another deployment", Run: folderOfAnother, NotApplicable: listsNoUsers},
 	{Name: "manifests of another deployment", Run: manifestsOfAnother, NotApplicable: listsNoUsers},
 	{Name: "other environment", Run: otherEnvironment, NotApplicable: guarantee.On("a contract has no environments", onContract)},
+	{Name: "folder of another environment", Run: folderOfOtherEnvironment, NotApplicable: listsNoUsers},
 	{Name: "other servers", Run: otherServers},
 	{Name: "revoked by hand", Run: revokedByHand},
 	{Name: "two runs at once", Run: twoRunsAtOnce},
@@ -264,6 +265,26 @@ func otherEnvironment(t *guarantee.T, s *site) {
 	s.login("till").control("debug")
 }
 
+// The two environments have no user in common, so no file is in the way.
+func folderOfOtherEnvironment(t *guarantee.T, s *site) {
+	staging := newSite(t.T, s.path)
+	for _, p := range staging.profiles {
+		p.users = []string{"tester"}
+	}
+	for env, each := range map[string]*site{"staging": staging, "prod": s} {
+		each.environments = []string{"staging", "prod"}
+		each.flags = []string{"--env", env}
+		each.deploy()
+	}
+	before := staging.digests("delivered")
+	s.run(s.path.command(), s.path.target(), s.connection(), []string{"--out", staging.file("delivered"), "--renew", "till.ann"}).want(0, 3)
+	if diff := gocmp.Diff(before, staging.digests("delivered")); diff != "" {
+		t.Violated("the folder of staging has changed (-before +after):\n%s", diff)
+	}
+	s.job("--renew", "till.ann").want(0)
+	s.login("till").control("news")
+}
+
 func otherServers(t *guarantee.T, s *site) {
 	s.deploy()
 	other := newSite(t.T, s.path)
@@ -273,8 +294,9 @@ func otherServers(t *guarantee.T, s *site) {
 	own := s.port
 	s.port = other.port
 	s.wait = shortWait
-	if !s.job("--plan").want(0, 1, 3).names("another deployment") {
-		t.Violated("the plan does not say that the server is of another deployment")
+	plan := s.job("--plan").want(0, 1, 3)
+	if !plan.names("another deployment") || plan.names("to repair that") {
+		t.Violated("the plan does not say that the server is of another deployment, or advises a repair")
 	}
 	run := s.change().want(0, 1, 3)
 	if run.code == 0 || !run.names("refuses the credential", "applied on 0 of 1") {
