@@ -14,8 +14,12 @@ import (
 // none. An overdue renewal is advice, and so is a revocation by name, which is meant to last.
 func judgeUsers(j *judging) (rows []Result) {
 	now := j.snap.Taken.Unix()
-	byProfile := slice.Group(j.expect.Users, func(u ListedUser) string { return u.Profile })
 	sweeps := j.revocationsOfAll()
+	listed := slice.Map(j.expect.Users, func(u ListedUser) ListedUser {
+		u.Revoked = u.Revoked || sweeps[u.Profile] > 0 && u.IssuedAt <= sweeps[u.Profile] // the records may not show it yet
+		return u
+	})
+	byProfile := slice.Group(listed, func(u ListedUser) string { return u.Profile })
 	swept := func(users []ListedUser) bool {
 		return !slices.ContainsFunc(users, func(u ListedUser) bool { return !u.Revoked || u.IssuedAt > sweeps[u.Profile] })
 	}
