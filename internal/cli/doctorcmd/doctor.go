@@ -117,6 +117,9 @@ func (c *DoctorCmd) addContract(a *app.App, r *doctorinput.Request) (err error) 
 	if flag := a.FirstGiven("conf", "nsc", "nsc-store", "nsc-keys"); flag != "" && (!r.Contract.Policy || c.Contract == "") {
 		return exit.Usage(fmt.Errorf("--%s needs a policy file", flag), "name it with --contract FILE")
 	}
+	if record, _ := space.Recorded(c.Dir, r.Space); record.Away != "" { // LoadFor has reported the error
+		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: space %s is away: %s; finish its restore or move before you follow a hint", r.Space, record.Away))
+	}
 	r.Basis = r.BasisOf(c.Contract)
 	if !a.Given["contract"] && !r.Contract.Policy && r.Space == "" && !r.Ours {
 		r.Basis += ", the default (for any other NATS, give --contract none)"

@@ -42,7 +42,7 @@ func (c *brokerForgetCmd) run(a *app.App) error {
 		app.PrintLines(a.Stdout, fmt.Sprintf("no server on record is called %q; a cluster of that name is no longer missed", connect.Redacted(c.Name)),
 			"a server that catches up by itself is not on record: state how many are left with --servers")
 		if addresses := space.RecordedAddresses(c.Dir); addresses != "" {
-			app.PrintLines(a.Stderr, "cotalctl: note: a server that runs alone is on record by its address: "+addresses)
+			app.PrintLines(a.Stderr, "cotalctl: note: these addresses stay on record, so forget each that is gone: "+addresses)
 		}
 		return nil
 	}

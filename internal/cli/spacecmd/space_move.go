@@ -78,7 +78,11 @@ func (c *SpaceMoveCmd) RunIn(a *app.App, env *space.Env) error {
 	if err := change.Apply(); err != nil {
 		return err
 	}
-	app.PrintLines(a.Stdout, fmt.Sprintf("space %s has moved to %s, and is active on %s", c.Name, show.Path(c.To), strings.Join(change.Told(), ", ")),
+	where := "and is active on " + strings.Join(change.Told(), ", ")
+	if change.Plan.Pending() == 0 {
+		where = "by an earlier run; this one has asked no server"
+	}
+	app.PrintLines(a.Stdout, fmt.Sprintf("space %s has moved to %s, %s", c.Name, show.Path(c.To), where),
 		fmt.Sprintf("its old streams and keys are kept until you run: cotalctl space move %s --drop --dir %s", c.Name, show.Arg(c.Dir)))
 	return nil
 }

@@ -56,8 +56,9 @@ func (i *importer) checkDirectory() error {
 		return i.resume(earlier)
 	}
 	rec, err := Recorded(i.req.Dir, i.name)
-	if err == nil && !i.want.Away {
-		err = rec.Here()
+	if away := rec.Here(); err == nil && away != nil && !i.want.Away {
+		return exit.Refused(errors.Unwrap(away), "finish or undo an interrupted move; if the space has moved and its new broker is lost, try the backup "+
+			"in a new directory, then delete the old copy here with cotalctl space move "+i.name+" --drop, and restore again")
 	}
 	if err != nil || rec.Contract == "" {
 		return err

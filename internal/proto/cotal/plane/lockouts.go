@@ -84,7 +84,7 @@ func (s *Server) takeoverForGood(ctx context.Context, in api.Operation) (none ap
 	if err != nil {
 		return none, err
 	}
-	step := h.Dot() + " stays out, because it was taken over after the backup; to admit it, run cotalctl principal takeover " + h.Dot()
+	step := h.Dot() + " cannot log in or get a new file, because it was taken over after the backup; to admit it, run cotalctl principal takeover " + h.Dot()
 	defer s.rememberEnd(ctx, h, before, step)
 	return s.takeover(ctx, in)
 }

@@ -57,7 +57,7 @@ func (s *Server) grant(ctx context.Context, in api.GrantChange) (none api.Outcom
 		return none, err
 	}
 	if takesAway(status.Grants, grants) {
-		step := h.Dot() + " stays out, because it has lost grants after the backup; to admit it, run cotalctl principal takeover " + h.Dot() +
+		step := h.Dot() + " cannot log in or get a new file, because it has lost grants after the backup; to admit it, run cotalctl principal takeover " + h.Dot() +
 			", and repeat cotalctl principal grant"
 		defer s.rememberEnd(ctx, h, status, step)
 	}
