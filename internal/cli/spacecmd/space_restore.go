@@ -189,7 +189,7 @@ func (c *spaceRestoreCmd) confirm(a *app.App, found []*restoration) error {
 		lines = append(lines, r.lines()...)
 	}
 	users := "  users revoked and principals retired since then are valid again, unless this directory has their record"
-	if c.EndCredentials {
+	if c.EndCredentials || slices.ContainsFunc(found, c.resumesEnding) {
 		users = "  all credentials and secrets end; principals retired since then are active again, and people among them can log in"
 	}
 	lines = append(lines, "Everything that happened after the backup is lost:",
@@ -207,6 +207,16 @@ func (c *spaceRestoreCmd) confirm(a *app.App, found []*restoration) error {
 		return nil
 	}
 	return app.AskYes(a, "restore?", lines, !c.JSON())
+}
+
+// resumesEnding reports whether an unfinished restore of the space had --end-credentials.
+func (c *spaceRestoreCmd) resumesEnding(r *restoration) bool {
+	d, _ := space.OpenIfMade(c.Dir) // the restore reports errors
+	if d == nil {
+		return false
+	}
+	note, _ := d.Restoring(r.Space)
+	return note != nil && note.EndCredentials
 }
 
 func (c *spaceRestoreCmd) warnOfOperators(a *app.App, found []*restoration) {

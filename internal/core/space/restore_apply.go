@@ -22,7 +22,8 @@ import (
 func (i *importer) apply() error {
 	steps := []func() error{i.mark, i.unpack, i.clear, func() error { return i.whileUnlocked(i.fill) }}
 	if i.note.Stage >= keydir.RestoreProven {
-		steps = []func() error{i.refill}
+		keepFlags := func() error { return i.reach(i.note.Stage) }
+		steps = []func() error{keepFlags, i.refill}
 	}
 	if err := target.InTurn(steps...); err != nil || i.want.StayShut {
 		return err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -64,7 +65,11 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 		return nil, err
 	}
 	asked := req.Out
-	for _, folder := range a.folders(string(asked)) {
+	marked := a.folders(string(asked))
+	if a.Work.State == nil && hasFiles(string(asked)) {
+		marked = append(marked, string(asked))
+	}
+	for _, folder := range marked {
 		if err := req.CheckFolder(into.Home(), folder); err != nil {
 			return nil, err
 		}
@@ -166,20 +171,31 @@ func (a *Apply) handOut(from *secrets.Target, req target.Request, out string) er
 			}
 		}
 		for _, folder := range a.folders(out) {
-			if _, absent := os.Stat(folder); err == nil && absent == nil { // a policy may list no users
+			if err == nil {
 				err = req.MarkFolder(folder)
+			}
+		}
+		if a.Work.State == nil && a.OutNamed && hasFiles(out) {
+			if unmarked := req.MarkFolder(out); unmarked != nil { // a run with nothing to do must need no write access
+				fmt.Fprintf(req.Notes, "cotalctl: warning: the folder of --out is not marked with its environment: %s\n", show.Name(unmarked.Error()))
 			}
 		}
 		return err
 	})
 }
 
-// folders returns those that the user has chosen for credentials. Each belongs to one environment.
+// hasFiles ignores hidden ones, which outlast a cleaning of the folder.
+func hasFiles(folder string) bool {
+	entries, _ := os.ReadDir(folder) // it may not exist yet
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name()[0] != '.' })
+}
+
+// folders returns those that handOut writes.
 func (a *Apply) folders(out string) (all []string) {
 	if a.Manifests != "" {
 		all = append(all, a.Manifests)
 	}
-	if a.OutNamed {
+	if a.Work.State != nil && a.OutNamed {
 		all = append(all, out)
 	}
 	return all

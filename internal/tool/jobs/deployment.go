@@ -67,32 +67,38 @@ func (d *deployment) admit(req target.Request) error {
 
 // followLeavers keeps the users out whom a hotfix has removed, until a commit has removed them too. A colleague's commit still lists them.
 func (d *deployment) followLeavers(req target.Request, c state.Checkout, v versions, last target.Commit) error {
+	next := d.next.Commit
 	var leavers []string
-	if last.Departed {
-		leavers = d.was.Leavers
-	}
-	if d.next.Commit.Departed {
-		if !c.Same && req.Kept == "" && req.Policy.Users != nil { // for a version that the target has kept, see noteUndone
-			_, leavers = split(req.Policy, sorted.Set(leavers, listedIn(v.applied())))
-		}
-		d.next.Leavers = leavers
-		return nil
+	if last.Departed && len(d.was.Leavers) > 0 {
+		_, leavers = split(v.applied(), d.was.Leavers) // --previous may have brought some back
 	}
 	d.next.Leavers = nil
-	back, _ := split(req.Policy, leavers)
-	if len(back) == 0 || c.Same || req.Replace {
+	if next.Departed {
+		d.next.Leavers = leavers
+	}
+	if c.Same || req.Kept != "" || req.Policy.Users == nil { // for a version that the target has kept, see noteUndone
 		return nil
 	}
+	if next.Departed {
+		_, d.next.Leavers = split(req.Policy, sorted.Set(leavers, listedIn(v.applied())))
+	}
+	back, _ := split(req.Policy, leavers)
+	editedAgain := next.Departed && next.ID == last.ID
+	if len(back) == 0 || req.Replace || editedAgain {
+		return nil
+	}
+	inGit := !next.Departed // a generated policy is in no commit
 	for _, read := range c.Since(req.Context, last.ID) {
 		if committed := v.rewritten(read); committed != nil {
+			inGit = true
 			back, _ = split(committed, back)
 		}
 	}
-	if len(back) == 0 {
+	if len(back) == 0 || !inGit {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("this commit would bring back %s, whom a run without a commit has removed; nothing was changed", apply.Names(back)),
-		"commit the removal; if you mean to readmit, --replace applies it as it is")
+		"commit the removal, which a shallow clone may not show; if you mean to readmit, --replace applies it as it is")
 }
 
 // unlessPlanned turns a refusal into a note if the run only shows its plan, as for a pull request.

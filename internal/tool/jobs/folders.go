@@ -64,14 +64,12 @@ func (d *deployment) chooseFolder(req *target.Request) error {
 	return nil
 }
 
-// checkOwners looks at the folders of copies and manifests that no earlier run has used. Each target checks the request's Out itself.
+// checkOwners looks at the folders of copies and manifests. Each target checks the request's Out itself.
 func (d *deployment) checkOwners(req target.Request) error {
 	known := d.present(d.was.Folders, target.ForCopies, target.ForManifests)
 	for _, folder := range d.present(d.folders, target.ForCopies, target.ForManifests) {
-		if slices.Contains(known, folder) {
-			continue
-		}
-		if err := secrets.CheckOwner(string(folder), string(req.Out), req.Policy, d.applied == nil); err != nil {
+		owner := secrets.Owner{Folder: string(req.Out), First: d.applied == nil, Delivered: slices.Contains(known, folder)}
+		if err := owner.Check(string(folder), req.Policy); err != nil {
 			return err
 		}
 	}

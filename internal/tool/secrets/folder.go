@@ -78,20 +78,29 @@ func CredentialIn(path string) []byte {
 	return nil
 }
 
-// CheckOwner refuses a folder of copies or manifests if it has credentials of a policy's users, and none is like those in the target's own
-// folder. first says that the target has issued none yet.
-func CheckOwner(folder, own string, policy *contract.Contract, first bool) error {
+// Owner is a target that is about to write copies or manifests into a folder.
+type Owner struct {
+	Folder    string // has its own files
+	First     bool   // it has issued no credential yet
+	Delivered bool   // it has written there before, so a secret that names no account may be an outdated one
+}
+
+// Check refuses the folder if it has credentials of a policy's users, and none is like the owner's.
+func (o Owner) Check(folder string, policy *contract.Contract) error {
 	foreign := ""
 	for _, u := range policy.Users {
 		path, theirs := fileOf(folder, policy.Name, u.Name)
 		if theirs == nil {
 			continue
 		}
-		_, ours := fileOf(own, policy.Name, u.Name)
+		_, ours := fileOf(o.Folder, policy.Name, u.Name)
 		if ours != nil && originOf(ours) == originOf(theirs) {
 			return nil
 		}
-		if ours != nil || first {
+		if o.Delivered && claimsIn(theirs).Subject == "" {
+			return nil
+		}
+		if ours != nil || o.First {
 			foreign = cmp.Or(foreign, path)
 		}
 	}

@@ -241,13 +241,13 @@ func (p position) reader(commit string) func(name string) []byte {
 	}
 }
 
-// Since returns a reader for a commit, and for some later ones that have changed the policy.
+// Since returns a reader for a commit, and for some of its descendants that have changed the policy.
 func (c Checkout) Since(ctx context.Context, commit string) []func(name string) []byte {
 	p, err := c.find(ctx)
 	if err != nil {
 		return nil
 	}
-	later, _ := p.commits(ctx, "--max-count="+strconv.Itoa(maxBehind), "--end-of-options", "^"+commit) // a shallow clone may lack it
+	later, _ := p.commits(ctx, "--max-count="+strconv.Itoa(maxBehind), "--ancestry-path", "--end-of-options", "^"+commit) // a shallow clone may lack it
 	return slice.Map(append(strings.Fields(later), commit), p.reader)
 }
 

@@ -1,7 +1,9 @@
 package plane
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -181,17 +183,17 @@ func (s *Server) removeEndpoint(ctx context.Context, in api.InstanceName) ([]str
 		return nil, errReserved(in.Endpoint)
 	}
 	head, names, _ := s.selectInstances(ctx, in) // Remove reports the error
+	var unrevoked error
 	for _, name := range names {
 		h, before, err := s.find(ctx, api.Operation{Who: api.Who{Name: head.Owner + "." + head.Instances[name]}})
 		if err != nil { // an unfinished registration may have no principal
 			continue
 		}
-		if err := s.revokeForgotten(ctx, h); err != nil {
-			return nil, err
-		}
+		unrevoked = errors.Join(unrevoked, s.revokeForgotten(ctx, h))
 		defer s.rememberEnd(ctx, h, before, "")
 	}
-	return s.registrar.Remove(ctx, in.Endpoint, in.Instance)
+	removed, err := s.registrar.Remove(ctx, in.Endpoint, in.Instance)
+	return removed, cmp.Or(err, unrevoked)
 }
 
 func errReserved(endpoint string) error {

@@ -121,6 +121,7 @@ func (s *Server) repeatLockouts(context.Context) error {
 }
 
 // revokeForgotten revokes the files of a lifecycle that a restore has taken out of the ledger. The directory may still have their records.
+// The caller reports an error only after its operation, which must not wait for a server that is away.
 func (s *Server) revokeForgotten(ctx context.Context, h wire.Holder) error {
 	now := s.config.Env.Now()
 	gap, err := s.space.Dir.Gap(s.space.Name)
@@ -139,6 +140,13 @@ func (s *Server) revokeForgotten(ctx context.Context, h wire.Holder) error {
 		return api.Errorf(api.Unavailable, "make sure that every server is running", "revoke the files of %s from after the backup: %v", h.Dot(), err)
 	}
 	return nil
+}
+
+// orElse sets the result of an operation that has none.
+func orElse(result *error, err error) {
+	if *result == nil {
+		*result = err
+	}
 }
 
 // holds reports whether an operation is done, or only waits for a server. The plane finishes such an operation by itself.

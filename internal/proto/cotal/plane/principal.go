@@ -103,9 +103,8 @@ func (s *Server) takeover(ctx context.Context, in api.Operation) (none api.Outco
 			return none, err
 		}
 	}
-	if err := s.revokeForgotten(ctx, h); err != nil {
-		return none, err
-	}
+	unrevoked := s.revokeForgotten(ctx, h)
+	defer orElse(&err, unrevoked)
 	if instances, err := s.instancesOf(ctx, h, status); err != nil {
 		return none, err
 	} else if len(instances) > 0 {
@@ -134,9 +133,8 @@ func (s *Server) retire(ctx context.Context, in api.Operation) (none api.Outcome
 		return none, err
 	}
 	changed := status.State != retired
-	if err := s.revokeForgotten(ctx, h); err != nil {
-		return none, err
-	}
+	unrevoked := s.revokeForgotten(ctx, h)
+	defer orElse(&err, unrevoked)
 	if err := s.removeInstances(ctx, h, status); err != nil {
 		return none, err
 	}

@@ -2,6 +2,7 @@ package plane
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -125,9 +126,8 @@ func (s *Server) retireFor(ctx context.Context, caller string, target wire.Holde
 		_, err := s.retire(ctx, api.Operation{Who: api.Who{Name: target.Dot()}, UID: target.LifecycleUID}) // also removes the principal's instance
 		return err
 	}
-	if err := s.revokeForgotten(ctx, target); err != nil {
-		return err
-	}
+	unrevoked := s.revokeForgotten(ctx, target)
 	// Hash the id, so that a manager cannot occupy the id of the operator's next operation.
-	return s.retireForGood(ctx, cotal.Op{ID: digest(retireCommand, caller, r.Args.OpID), By: caller}, target, status.Credentials)
+	err = s.retireForGood(ctx, cotal.Op{ID: digest(retireCommand, caller, r.Args.OpID), By: caller}, target, status.Credentials)
+	return cmp.Or(err, unrevoked)
 }

@@ -53,9 +53,8 @@ func (s *Server) grant(ctx context.Context, in api.GrantChange) (none api.Outcom
 		s.loginParams(decodeGrants(grants))); err != nil && status.Root != "" { // it has logged in with a token, and must still be able to
 		return none, err
 	}
-	if err := s.revokeForgotten(ctx, h); err != nil {
-		return none, err
-	}
+	unrevoked := s.revokeForgotten(ctx, h)
+	defer orElse(&err, unrevoked)
 	if takesAway(status.Grants, grants) {
 		step := h.Dot() + " cannot log in or get a new file, because it has lost grants after the backup; to admit it, run cotalctl principal takeover " + h.Dot() +
 			", and repeat cotalctl principal grant"

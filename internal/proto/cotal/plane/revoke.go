@@ -28,7 +28,7 @@ func (s *Server) revokeLogin(ctx context.Context, in api.LoginRevocation) (api.R
 		if err != nil {
 			return out, err
 		}
-		unrevoked := s.revokeForgotten(ctx, h) // the entries must not wait for a server that is away
+		unrevoked := s.revokeForgotten(ctx, h)
 		err = s.withRoom(ctx, func() error {
 			clear(out.Rows) // it skips those that an earlier attempt has listed
 			return s.revokePrincipal(ctx, in.Name, &out)

@@ -36,6 +36,8 @@ var rightDeployment = changeSuite{Name: "6 right deployment", Checks: []changeCh
 	{Name: "hotfix in an old checkout", Run: hotfixInOldCheckout, NotApplicable: withoutHotfix},
 	{Name: "colleague's commit after a hotfix", Run: colleagueAfterHotfix, NotApplicable: listsNoUsers},
 	{Name: "return after a committed hotfix", Run: returnAfterCommittedHotfix, NotApplicable: withoutHotfix},
+	{Name: "old branch merged after a hotfix", Run: oldBranchAfterHotfix, NotApplicable: withoutHotfix},
+	{Name: "hotfix undone", Run: hotfixUndone, NotApplicable: withoutHotfix},
 	{Name: "hotfix by amending", Run: hotfixByAmending, NotApplicable: withoutHotfix},
 	{Name: "generated and squashed", Run: generatedAndSquashed, NotApplicable: withoutHotfix},
 	{Name: "forgotten target", Run: forgottenTarget},
@@ -249,6 +251,16 @@ func manifestsOfAnother(t *guarantee.T, s *site) {
 		t.Violated("the job advises delivering to the other deployment's folder")
 	}
 	s.job("--manifests", "sealed", "--renew", "till.ann", "--renew", "packer.ann", "--renew", "root.ann").want(0)
+	if s.path == (confPath{}) { // its secrets name no account
+		return
+	}
+
+	// The other deployment has taken over a folder that this one remembers.
+	natstest.OK(s, os.RemoveAll(s.file("sealed")))
+	other.job("--manifests", s.file("sealed")).want(0)
+	if s.job("--manifests", "sealed").want(0, 3).code == 0 {
+		t.Violated("the job has replaced the files of the other deployment")
+	}
 }
 
 func otherEnvironment(t *guarantee.T, s *site) {

@@ -61,6 +61,8 @@ func colleagueAfterHotfix(t *guarantee.T, s *site) {
 	s.profiles["packer"].publish = []string{"packed", "labels"}
 	s.commit()
 	s.wantRefused(t, "would bring back till.bob")
+	s.editUsers("ann", "bob", "eve")
+	s.wantRefused(t, "would bring back till.bob", "not committed")
 	s.profiles["till"].users = []string{"ann"}
 	s.change().want(0)
 	s.login("packer").control("labels")
@@ -78,6 +80,35 @@ func returnAfterCommittedHotfix(t *guarantee.T, s *site) {
 	s.profiles["till"].users = []string{"ann", "bob", "eve"}
 	if s.change().want(0, 3).code != 0 {
 		t.Violated("a user who is listed again on purpose is refused")
+	}
+	s.login("till.bob").control("news")
+}
+
+// The branch has never listed the leaver, and has not removed it either.
+func oldBranchAfterHotfix(t *guarantee.T, s *site) {
+	s.deploy()
+	s.git("checkout", "-b", "topic")
+	s.profiles["packer"].publish = []string{"packed", "labels"}
+	s.commit()
+	s.git("checkout", "-")
+	s.design = shop()
+	s.profiles["till"].users = []string{"ann", "bob"}
+	s.change().want(0)
+	s.editUsers("ann")
+	s.job().want(0)
+	s.git("reset", "--hard")
+	s.git("merge", "--no-edit", "topic")
+	s.wantRefused(t, "would bring back till.bob")
+}
+
+func hotfixUndone(t *guarantee.T, s *site) {
+	s.deployWithBob()
+	s.editUsers("ann")
+	s.job().want(0)
+	s.job("--previous").want(0)
+	s.profiles["till"].users = []string{"ann", "bob", "eve"}
+	if s.change().want(0, 3).code != 0 {
+		t.Violated("a commit is refused for a user who is in force")
 	}
 	s.login("till.bob").control("news")
 }
@@ -122,4 +153,8 @@ func generatedAndSquashed(t *guarantee.T, s *site) {
 	s.git("checkout", "HEAD~")
 	s.editUsers("ann", "bob")
 	s.wantRefused(t, "this checkout is out of date")
+	s.git("checkout", "-")
+	s.commitOther()
+	s.job().want(0)
+	s.login("till.bob").control("news")
 }
