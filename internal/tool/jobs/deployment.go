@@ -79,7 +79,8 @@ func (d *deployment) followLeavers(req target.Request, c state.Checkout, v versi
 	if c.Same || req.Kept != "" || req.Policy.Users == nil { // for a version that the target has kept, see noteUndone
 		return nil
 	}
-	if next.Departed {
+	rollsBack := req.Replace && c.IsCommitted(req.Context) // a shared state records no commit of a shallow clone
+	if next.Departed && !rollsBack {
 		_, d.next.Leavers = split(req.Policy, sorted.Set(leavers, listedIn(v.applied())))
 	}
 	back, _ := split(req.Policy, leavers)
@@ -210,6 +211,10 @@ func (r recorded) Conclude() error {
 		return err
 	}
 	d.next.Undone = slice.Filter(d.next.Undone, func(digest string) bool { return d.back[digest] == "" })
+	if r.req.Kept != "" && !r.Plan().Pending() { // a way back that had nothing to do has left the stored policy as it is
+		d.next.Commit.Departed = d.was.Commit.Departed
+		d.next.Undone = d.was.Undone
+	}
 	stored, _ := d.records.AppliedText() // the plan has read it
 	if unwritten := d.write(stored); unwritten != nil {
 		fmt.Fprintf(r.req.Notes, "cotalctl: warning: the commit and the folder of this run are not remembered: %s\n", show.Name(unwritten.Error()))

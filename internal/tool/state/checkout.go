@@ -241,6 +241,12 @@ func (p position) reader(commit string) func(name string) []byte {
 	}
 }
 
+// IsCommitted reports whether the text is that of the checkout's commit.
+func (c Checkout) IsCommitted(ctx context.Context) bool {
+	p, err := c.find(ctx)
+	return err == nil && p.edited == ""
+}
+
 // Since returns a reader for a commit, and for some of its descendants that have changed the policy.
 func (c Checkout) Since(ctx context.Context, commit string) []func(name string) []byte {
 	p, err := c.find(ctx)

@@ -99,3 +99,33 @@ func TestRestoreNamesLostSigner(t *testing.T) {
 	w.mint()
 	w.restore(saved)
 }
+
+// TestRollbackFromShallowClone is no hotfix, although a shared state cannot tell its commit.
+func TestRollbackFromShallowClone(t *testing.T) {
+	w := newWorld(t, "state", 1)
+	first := w.head()
+	v := w.head()
+	v.users = toggled(v.users, "web.eve")
+	w.commit(v)
+	w.runJob(job{})
+	w.accepted(job{checkout: w.clone(first, "--depth=1"), with: []string{"--replace"}}, first)
+	w.newSetting()
+	w.runJob(job{})
+}
+
+// TestGoingBackToRevokedUser has a --previous with nothing to do, which must not stop the next job.
+func TestGoingBackToRevokedUser(t *testing.T) {
+	w := newWorld(t, "dir", 1)
+	copied := w.copyDirectory()
+	v := w.head()
+	v.users = toggled(v.users, "web.eve")
+	w.commit(v)
+	w.runJob(job{})
+	saved := w.backUp()
+	w.loseMachine(copied, true)
+	w.restore(saved)
+	w.revokeName("web.eve")
+	w.runJob(job{})
+	w.goBack()
+	w.goBack()
+}

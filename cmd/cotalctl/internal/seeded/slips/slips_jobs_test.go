@@ -228,7 +228,8 @@ func (w *world) goBack() {
 	w.step("--previous, then the job")
 	before := w.onServer()
 	r := w.accepted(job{with: []string{"--previous"}}, *w.previous)
-	if w.onServer() == before && r.says("nothing to do") { // the change has only removed a revoked user, who stays out
+	unnoticed := r.says("nothing to do") || w.gap // in a gap, the run stores the policy to name the leaver
+	if w.onServer() == before && unnoticed {      // the change has only concerned a revoked user, who stays out
 		w.runJob(job{})
 		return
 	}
