@@ -52,7 +52,6 @@ var kinds = []Kind{
 	{"account*.jwt" + rotatingSuffix, Follows, nil},
 	{"account*.making", Follows, nil},
 
-	{"deployment.json", Either, nil},
 	{"secrets.json", Either, nil},
 	{contractsFolder, Either, nil},
 	{DenialsFolder, Either, nil},
@@ -67,6 +66,7 @@ var kinds = []Kind{
 	{"gap.json", Joined, decoded(joinGaps)},
 	{"lockouts.jsonl", Joined, joinLockouts},
 	{"callout-logins.json", Joined, decoded(joinRevokedNames)},
+	{"deployment.json", Joined, decoded(joinFolders)},
 }
 
 // KindOf returns the kind of a file, by its path in the folder of a space. One that somebody else has put there has no pattern.
@@ -168,6 +168,26 @@ func joinRevokedNames(leader *map[string]any, other map[string]any, _ time.Time)
 		(*leader)["revoked"] = sorted.Set(names(*leader), names(other))
 	}
 	return nil
+}
+
+// joinFolders keeps the leader's commit, and adds the folders that only the other side has delivered to.
+func joinFolders(leader *map[string]json.RawMessage, other map[string]json.RawMessage, _ time.Time) error {
+	if *leader == nil || other["folders"] == nil {
+		return nil
+	}
+	var folders, more []map[string]string
+	_ = json.Unmarshal((*leader)["folders"], &folders) // it may have none
+	if err := json.Unmarshal(other["folders"], &more); err != nil {
+		return err
+	}
+	for _, folder := range more {
+		if !slices.ContainsFunc(folders, func(known map[string]string) bool { return maps.Equal(known, folder) }) {
+			folders = append(folders, folder)
+		}
+	}
+	var err error
+	(*leader)["folders"], err = json.Marshal(folders)
+	return err
 }
 
 // joinRosters keeps every unexpired credential on record, so that the removal of a user revokes those of both sides.

@@ -48,7 +48,6 @@ var spaceFiles = []struct{ name, rule, text string }{
 	{"account-b.jwt.rotating", keydir.Follows, "SIDE"},
 	{"account-b.jwt.making", keydir.Follows, "SIDE"},
 
-	{"deployment.json", keydir.Either, "SIDE"},
 	{"secrets.json", keydir.Either, "SIDE"},
 	{"contracts/1/contract.yaml", keydir.Either, "SIDE"},
 	{"denials/1.json", keydir.Either, "SIDE"},
@@ -64,6 +63,7 @@ var spaceFiles = []struct{ name, rule, text string }{
 	{"users.json", keydir.Joined, `{"users": {"web.SIDE": {"issued": [{"user": "SIDE", "expires": 4000000000}]}}}`},
 	{"lockouts.jsonl", keydir.Joined, `{"key": "SIDE"}` + "\n"},
 	{"callout-logins.json", keydir.Joined, `{"revoked": ["SIDE"]}`},
+	{"deployment.json", keydir.Joined, `{"folders": [{"path": "SIDE"}]}`},
 }
 
 func TestEveryKindHasASample(t *testing.T) {
