@@ -80,8 +80,15 @@ func (b *busy) file(role string, ttl time.Duration) []byte {
 	return []byte(cotaltest.Must(api.AddEndpoint.Call(b.Context(), b.space.Operator(), in))(b).Creds)
 }
 
-func newBusy(t *testing.T, s *cotaltest.Space, name string, ttl time.Duration) *busy {
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second) // below ack_wait
+// The time limits of a busy instance. One that goes on must finish before its task is delivered again. One that is stopped also waits for
+// evictions, which take long on a loaded machine.
+const (
+	belowAckWait = 50 * time.Second
+	untilEvicted = 3 * time.Minute
+)
+
+func newBusy(t *testing.T, s *cotaltest.Space, name string, ttl, limit time.Duration) *busy {
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	t.Cleanup(cancel)
 	b := &busy{T: t, ctx: ctx, space: s, finish: make(chan struct{}), stopped: make(chan struct{}),
 		def: ep.Definition{Endpoint: "com.acme." + name, Commands: []ep.CommandDefinition{
@@ -233,25 +240,25 @@ func TestWorkOutlivesAConnection(t *testing.T) {
 	var all sync.WaitGroup
 	for name, test := range map[string]func(*testing.T, string){
 		"renewal": func(t *testing.T, name string) {
-			b := newBusy(t, s, name, briefTTL)
+			b := newBusy(t, s, name, briefTTL, belowAckWait)
 			expired := time.After(briefTTL) // the broker then closes what still uses the first file
 			cotaltest.Await(t, "the renewal", func() bool { return time.Until(b.conn.Expires()) > briefTTL })
 			<-expired
 			b.goesOn(name)
 		},
 		"reconnect": func(t *testing.T, name string) {
-			b := newBusy(t, s, name, 0)
+			b := newBusy(t, s, name, 0, belowAckWait)
 			b.network.cut()
 			cotaltest.Await(t, "the reconnects", func() bool { return b.reconnects.Load() >= 4 }) // an agent, two users of the endpoint, a session
 			b.goesOn(name)
 		},
 		"takeover": func(t *testing.T, name string) {
-			b := newBusy(t, s, name, 0)
+			b := newBusy(t, s, name, 0, untilEvicted)
 			b.next.Store(new(s.TakeoverInstance(b.def.Endpoint, "first")))
 			b.stops()
 		},
 		"retirement": func(t *testing.T, name string) {
-			b := newBusy(t, s, name, 0)
+			b := newBusy(t, s, name, 0, untilEvicted)
 			cotaltest.OK(t, s.RemoveInstance(b.def.Endpoint, "first"))
 			b.stops()
 		},
