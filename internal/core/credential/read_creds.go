@@ -57,6 +57,16 @@ func recordIn(path string, data []byte) (_ keydir.Issued, err error) {
 	return RecordOf(c), nil
 }
 
+// Decode returns the claims in the text of a .creds or .jwt file. They are empty if it has no user JWT.
+func Decode(text []byte) *jwt.UserClaims {
+	token, _ := jwt.ParseDecoratedJWT(text) // it never fails
+	claims, err := jwt.DecodeUserClaims(strings.TrimSpace(token))
+	if err != nil {
+		return &jwt.UserClaims{}
+	}
+	return claims
+}
+
 // RecordOf converts the claims of a user JWT to the record that is kept of an issued credential.
 func RecordOf(c *jwt.UserClaims) keydir.Issued {
 	return keydir.Issued{User: c.Subject, Account: cmp.Or(c.IssuerAccount, c.Issuer), Issuer: c.Issuer, Profile: c.Name, Tags: c.Tags,

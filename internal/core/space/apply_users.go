@@ -94,7 +94,9 @@ func (r *Rollout) planUsers() error {
 	}
 	r.planner.RenameUsers(r.planner.Roster)
 	r.planner.KeepUnrevoked()
-	r.planner.RecoverUsers(r.gap)
+	if err := r.planner.RecoverUsers(r.gap); err != nil {
+		return err
+	}
 	err := r.planner.PlanUsers()
 	r.s.edit.outdated = r.planner.Revoke
 	return err

@@ -11,13 +11,10 @@ import (
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
-	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -203,13 +200,9 @@ func (i *importer) checkServers() error {
 	if i.dir == nil {
 		return nil
 	}
-	var found *doctor.Snapshot
-	err := i.servers.asDoctor(func(nc *nats.Conn) (err error) {
-		found, err = gather(i.env.Context, nc, doctor.Options{Timeout: i.req.Timeout, Now: i.env.Now, Servers: max(1, len(i.Servers()))})
-		return err
-	})
+	found, err := i.askServers("their free storage", nil)
 	if err != nil {
-		return connect.Explained("ask the servers for their free storage", err)
+		return err
 	}
 	streams := slices.Concat(slices.Collect(maps.Values(i.Streams))...)
 	slices.SortFunc(streams, func(a, b snapshot.Stream) int {

@@ -98,17 +98,22 @@ func (i *importer) isLockedOut() (bool, error) {
 }
 
 // gatherAccounts asks the system account. What it misses, [importer.clear] finds once the accounts are shut.
-func (i *importer) gatherAccounts() (found *doctor.Snapshot, err error) {
-	options := doctor.Options{Timeout: i.req.Timeout, Now: i.env.Now, Servers: max(1, len(i.Servers()))}
+func (i *importer) gatherAccounts() (*doctor.Snapshot, error) {
+	var accounts []doctor.Account
 	for _, c := range sorted.Values(i.claims()) {
-		options.Accounts = append(options.Accounts, doctor.Account{Name: c.Name, Key: c.Subject})
+		accounts = append(accounts, doctor.Account{Name: c.Name, Key: c.Subject})
 	}
+	return i.askServers("the streams of space "+i.name, accounts)
+}
+
+func (i *importer) askServers(about string, accounts []doctor.Account) (found *doctor.Snapshot, err error) {
+	options := doctor.Options{Timeout: i.req.Timeout, Now: i.env.Now, Servers: max(1, len(i.Servers())), Accounts: accounts}
 	err = i.servers.asDoctor(func(nc *nats.Conn) (err error) {
 		found, err = gather(i.env.Context, nc, options)
 		return err
 	})
 	if err != nil {
-		return nil, connect.Explained("ask the servers for the streams of space "+i.name, err)
+		return nil, connect.Explained("ask the servers for "+about, err)
 	}
 	return found, nil
 }

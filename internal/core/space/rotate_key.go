@@ -240,25 +240,30 @@ func (s *Space) addEndedCredentials(k *keyRotation, act *provision.Action, aband
 
 // Delivered is a file in a folder that apply has written credentials to.
 type Delivered struct {
-	Path string
+	Path      string
+	Inherited bool // the directory was in another place then: it has moved since, or is a copy
 	keydir.Issued
 }
 
 // addDelivered refuses to remove the key of a file that works. A run of apply renews only the files of its own folder.
 func (s *Space) addDelivered(k *keyRotation, act *provision.Action, abandon bool, delivered []Delivered) {
-	var paths []string
+	var held []Delivered
 	for _, file := range delivered {
 		works := file.Expires >= s.env.Now().Unix() && !jwtplan.IsRevoked(k.account.Claims.Revocations, file.Issued)
 		if works && file.Issuer == k.rotation.Old {
-			paths = append(paths, show.Path(file.Path))
+			held = append(held, file)
 			act.Diff = append(act.Diff, "invalidates the file "+show.Path(file.Path))
 		}
 	}
-	if len(paths) > 0 && !abandon {
-		act.Action = provision.Refuse
-		act.Reason = fmt.Sprintf("%s is signed by the old key (%d in all): run apply with that folder, delete the file, or give it up with --abandon",
-			paths[0], len(paths))
+	if len(held) == 0 || abandon {
+		return
 	}
+	remedy := "run apply with that folder, delete the file, or give it up with --abandon"
+	if held[0].Inherited {
+		remedy = "it was delivered from another place; in a drill, leave that folder alone and add --abandon; if the directory has moved, " + remedy
+	}
+	act.Action = provision.Refuse
+	act.Reason = fmt.Sprintf("%s is signed by the old key (%d in all): %s", show.Path(held[0].Path), len(held), remedy)
 }
 
 func describeCredential(i keydir.Issued) string {

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/nats-io/jwt/v2"
-
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -39,13 +37,13 @@ func (d *deployment) chooseFolder(req *target.Request) error {
 	}
 	named := d.present(was.Folders, target.ByFlag)
 	usesDefault := slices.ContainsFunc(was.Folders, func(f target.Folder) bool { return f.Use == target.ByDefault })
-	forgotten := !a.OutNamed && a.Work.State == nil && len(named) == 1 && d.owns(was.Folders, named[0])
+	forgotten := !a.OutNamed && a.Work.State == nil && len(named) == 1 && owns(d.base(), was.Folders, named[0])
 	if forgotten && !usesDefault && !hasUsersOf(req.Out, req.Policy) {
 		a.OutNamed = true
 		req.Out = named[0]
 		fmt.Fprintf(req.Notes, "cotalctl: note: using --out %s, as an earlier run did\n", show.Arg(string(req.Out)))
 	}
-	req.Folders = d.present(was.Folders, d.uses()...)
+	req.Folders = d.present(was.Folders, uses(d.job.Work)...)
 	switch {
 	case len(req.Policy.Users) == 0:
 	case a.OutNamed:
@@ -77,16 +75,16 @@ func (d *deployment) checkOwners(req target.Request) error {
 }
 
 // owns tells the target that has delivered to a folder from a copy or a restored backup of it, as in a drill.
-func (d *deployment) owns(folders []target.Folder, folder target.Out) bool {
-	back := d.wayBack(string(folder))
+func owns(base string, folders []target.Folder, folder target.Out) bool {
+	back := wayBack(base, string(folder))
 	own := slice.Filter(folders, func(f target.Folder) bool { return f.Home == back })
-	return slices.Contains(d.present(own, target.ByFlag), folder)
+	return slices.Contains(presentIn(base, own, slice.Map(own, func(f target.Folder) string { return f.Use })), folder)
 }
 
-func (d *deployment) wayBack(folder string) string {
-	rel, err := filepath.Rel(workspace.Absolute(folder), d.base())
+func wayBack(base, folder string) string {
+	rel, err := filepath.Rel(workspace.Absolute(folder), base)
 	if err != nil { // on another drive
-		return d.base()
+		return base
 	}
 	return filepath.ToSlash(rel)
 }
@@ -103,8 +101,8 @@ func (d *deployment) manifestsIn(folders []target.Out, policy string) func(user 
 }
 
 // uses returns those of the folders that have credential files. The record of a shared state may be from before its upload.
-func (d *deployment) uses() []string {
-	if d.job.Work.State != nil {
+func uses(w *workspace.Workspace) []string {
+	if w.State != nil {
 		return []string{target.ForCopies}
 	}
 	return []string{target.ByFlag, target.ByDefault}
@@ -131,18 +129,15 @@ func baseOf(w *workspace.Workspace, home string) string {
 func Delivered(w *workspace.Workspace, name string) (all []space.Delivered, err error) {
 	records := target.State{Home: space.Target{Dir: w.Dir}.Home(), Policy: name}
 	record, err := records.Deployment()
-	uses := []string{target.ByFlag, target.ByDefault, target.ForManifests}
-	if w.State != nil {
-		uses = []string{target.ForCopies, target.ForManifests}
-	}
-	for _, folder := range presentIn(baseOf(w, records.Home), record.Folders, uses) {
+	base := baseOf(w, records.Home)
+	for _, folder := range presentIn(base, record.Folders, append(uses(w), target.ForManifests)) {
 		entries, unread := os.ReadDir(string(folder))
 		err = cmp.Or(err, unread)
+		inherited := !owns(base, record.Folders, folder)
 		for _, e := range entries {
 			path := folder.Path(e.Name())
-			token, _ := jwt.ParseDecoratedJWT(secrets.CredentialIn(path)) // other files have none
-			if claims, other := jwt.DecodeUserClaims(strings.TrimSpace(token)); other == nil {
-				all = append(all, space.Delivered{Path: path, Issued: credential.RecordOf(claims)})
+			if claims := credential.Decode(secrets.CredentialIn(path)); claims.Subject != "" {
+				all = append(all, space.Delivered{Path: path, Inherited: inherited, Issued: credential.RecordOf(claims)})
 			}
 		}
 	}
@@ -157,7 +152,7 @@ func (d *deployment) deliverTo(folder, use string) {
 	if rel, err := filepath.Rel(d.base(), path); err == nil && together {
 		path = filepath.ToSlash(rel)
 	}
-	d.folders = append(d.folders, target.Folder{Path: path, Use: use, Home: d.wayBack(folder)})
+	d.folders = append(d.folders, target.Folder{Path: path, Use: use, Home: wayBack(d.base(), folder)})
 }
 
 // present returns the folders of some uses that exist on this machine.
@@ -211,6 +206,6 @@ func (d *deployment) noteOtherFolders(r target.Rollout) {
 			}
 		}
 	}
-	note("--out", d.uses()...)
+	note("--out", uses(d.job.Work)...)
 	note("--manifests", target.ForManifests)
 }

@@ -16,8 +16,6 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/nats-io/jwt/v2"
-
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -97,7 +95,7 @@ func (o Owner) Check(folder string, policy *contract.Contract) error {
 		if ours != nil && originOf(ours) == originOf(theirs) {
 			return nil
 		}
-		if o.Delivered && claimsIn(theirs).Subject == "" {
+		if o.Delivered && credential.Decode(theirs).Subject == "" {
 			return nil
 		}
 		if ours != nil || o.First {
@@ -125,7 +123,7 @@ func fileOf(folder, policy, user string) (path string, text []byte) {
 
 // originOf returns the account of a JWT. Any other secret stands for itself.
 func originOf(text []byte) string {
-	return cmp.Or(credential.RecordOf(claimsIn(text)).Account, strings.TrimSpace(string(text)))
+	return cmp.Or(credential.RecordOf(credential.Decode(text)).Account, strings.TrimSpace(string(text)))
 }
 
 // WriteCopies makes a folder have the files of Holders.
@@ -168,20 +166,11 @@ func keepRenamed(folder, list string, want map[string][]byte) {
 func SameKeys(a, b string) bool {
 	textA, errA := target.ReadFile(a)
 	textB, errB := target.ReadFile(b)
-	return errA == nil && errB == nil && loginIn(textA) == loginIn(textB) && claimsIn(textA).Issuer == claimsIn(textB).Issuer
-}
-
-// claimsIn returns empty claims for a file without a JWT.
-func claimsIn(text []byte) *jwt.UserClaims {
-	token, _ := jwt.ParseDecoratedJWT(text)
-	if claims, err := jwt.DecodeUserClaims(token); err == nil {
-		return claims
-	}
-	return &jwt.UserClaims{}
+	return errA == nil && errB == nil && loginIn(textA) == loginIn(textB) && credential.Decode(textA).Issuer == credential.Decode(textB).Issuer
 }
 
 // loginIn returns what stays of a credential's file when it is renewed.
-func loginIn(text []byte) string { return cmp.Or(claimsIn(text).Subject, string(text)) }
+func loginIn(text []byte) string { return cmp.Or(credential.Decode(text).Subject, string(text)) }
 
 const listPrefix = ".cotalctl-"
 

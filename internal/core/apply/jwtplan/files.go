@@ -8,12 +8,10 @@ import (
 	"os"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -43,9 +41,13 @@ func credentialIn(path string) (keydir.Issued, error) {
 }
 
 // RecoverUsers puts the credentials that a lost run has delivered during a gap back on the roster. Call it before PlanUsers.
-func (r *Planner) RecoverUsers(gap keydir.Gap) {
+func (r *Planner) RecoverUsers(gap keydir.Gap) error {
 	if !gap.Open(r.Req.Now()) || r.Req.Checking {
-		return
+		return nil
+	}
+	try, err := r.trial()
+	if err != nil {
+		return err
 	}
 	known := slice.Group(slices.Concat(r.Roster.Records(), r.Issued), func(i keydir.Issued) string { return i.User })
 	for _, u := range r.Req.Policy.Users {
@@ -66,7 +68,11 @@ func (r *Planner) RecoverUsers(gap keydir.Gap) {
 		text, _ := target.ReadFile(r.fileOf(u)) // without a seed, the credential is replaced
 		r.Roster.Users[u.Name] = &keydir.Member{Seed: seedIn(text), Values: u.Values, Issued: []keydir.Issued{i}, RenewAt: i.Expires,
 			Digest: Digest(nil)} // it is renewed, because it may be from another policy
-		if !r.issuesAlike(u, text) {
+		order, err := try(u)
+		if err != nil {
+			return err
+		}
+		if !order.allowsAs(credential.Decode(text)) {
 			r.Roster.End(u.Name)
 			said = "its file has a key from after the backup with other access, so all its keys are revoked"
 		}
@@ -74,26 +80,13 @@ func (r *Planner) RecoverUsers(gap keydir.Gap) {
 		known[i.User] = []keydir.Issued{i}
 	}
 	r.noteUnrecorded(known)
+	return nil
 }
 
-// issuesAlike reports whether a credential allows what the policy would give its user now. The lost run may have had other parameters.
-func (r *Planner) issuesAlike(u contract.User, text []byte) bool {
-	issuer, errIssuer := r.trialIssuer()
-	order, errOrder := r.orderFor(u, map[string]*compile.Template{})
-	if errIssuer != nil || errOrder != nil { // PlanUsers reports it
-		return false
-	}
-	issued, err := r.Minter().Issue(order.Order, issuer)
-	if err != nil {
-		return false
-	}
-	token, _ := jwt.ParseDecoratedJWT(text) // it has been read before
-	was, errWas := jwt.DecodeUserClaims(strings.TrimSpace(token))
-	now, errNow := jwt.DecodeUserClaims(issued.JWT)
-	if errWas != nil || errNow != nil {
-		return false
-	}
-	sameScope := order.Signer.Scoped == "" || order.Signer.Scoped == was.Issuer
+// allowsAs reports whether a credential allows what a tried order does. The lost run may have had other parameters.
+func (o triedOrder) allowsAs(was *jwt.UserClaims) bool {
+	now := credential.Decode([]byte(o.trialJWT))
+	sameScope := o.Signer.Scoped == "" || o.Signer.Scoped == was.Issuer
 	return sameScope && slices.Equal(was.Tags, now.Tags) && reflect.DeepEqual(was.UserPermissionLimits, now.UserPermissionLimits)
 }
 

@@ -27,28 +27,45 @@ type UserOrder struct {
 	inbox  string
 }
 
-// tryIssuing makes an order for each user who needs a credential, and signs it with a throwaway key. A credential that cannot be minted
-// thus stops the run before the old one is revoked.
+// tryIssuing makes an order for each user who needs a credential. One that cannot be minted stops the run before the old one is revoked.
 func (r *Planner) tryIssuing() error {
 	if len(r.due) == 0 {
 		return nil
 	}
-	issuer, err := r.trialIssuer()
+	try, err := r.trial()
 	if err != nil {
 		return err
 	}
-	templates := map[string]*compile.Template{}
 	for _, u := range r.due {
-		o, err := r.orderFor(u, templates)
-		if err == nil {
-			_, err = r.Minter().Issue(o.Order, issuer)
-		}
+		o, err := try(u)
 		if err != nil {
-			return apply.Invalid(u.Pos, "user "+u.Name, err)
+			return err
 		}
-		r.Orders = append(r.Orders, o)
+		r.Orders = append(r.Orders, o.UserOrder)
 	}
 	return nil
+}
+
+type triedOrder struct {
+	UserOrder
+	trialJWT string
+}
+
+// trial returns a function that makes the order for a user, and signs it with a throwaway key.
+func (r *Planner) trial() (func(contract.User) (triedOrder, error), error) {
+	issuer, err := r.trialIssuer()
+	templates := map[string]*compile.Template{}
+	return func(u contract.User) (triedOrder, error) {
+		o, err := r.orderFor(u, templates)
+		if err != nil {
+			return triedOrder{}, apply.Invalid(u.Pos, "user "+u.Name, err)
+		}
+		issued, err := r.Minter().Issue(o.Order, issuer)
+		if err != nil {
+			return triedOrder{}, apply.Invalid(u.Pos, "user "+u.Name, err)
+		}
+		return triedOrder{o, issued.JWT}, nil
+	}, err
 }
 
 func (r *Planner) trialIssuer() (*mint.Issuer, error) {

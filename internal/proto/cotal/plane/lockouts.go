@@ -142,13 +142,6 @@ func (s *Server) revokeForgotten(ctx context.Context, h wire.Holder) error {
 	return nil
 }
 
-// orElse sets the result of an operation that has none.
-func orElse(result *error, err error) {
-	if *result == nil {
-		*result = err
-	}
-}
-
 // holds reports whether an operation is done, or only waits for a server. The plane finishes such an operation by itself.
 func holds(err error) bool {
 	return err == nil || cotal.CodeOf(err) == cotal.Unavailable && !cotal.NoRoom(err)

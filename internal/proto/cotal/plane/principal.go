@@ -1,6 +1,7 @@
 package plane
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -104,7 +105,7 @@ func (s *Server) takeover(ctx context.Context, in api.Operation) (none api.Outco
 		}
 	}
 	unrevoked := s.revokeForgotten(ctx, h)
-	defer orElse(&err, unrevoked)
+	defer func() { err = cmp.Or(err, unrevoked) }()
 	if instances, err := s.instancesOf(ctx, h, status); err != nil {
 		return none, err
 	} else if len(instances) > 0 {
@@ -134,7 +135,7 @@ func (s *Server) retire(ctx context.Context, in api.Operation) (none api.Outcome
 	}
 	changed := status.State != retired
 	unrevoked := s.revokeForgotten(ctx, h)
-	defer orElse(&err, unrevoked)
+	defer func() { err = cmp.Or(err, unrevoked) }()
 	if err := s.removeInstances(ctx, h, status); err != nil {
 		return none, err
 	}

@@ -54,7 +54,7 @@ func (s *Server) grant(ctx context.Context, in api.GrantChange) (none api.Outcom
 		return none, err
 	}
 	unrevoked := s.revokeForgotten(ctx, h)
-	defer orElse(&err, unrevoked)
+	defer func() { err = cmp.Or(err, unrevoked) }()
 	if takesAway(status.Grants, grants) {
 		step := h.Dot() + " cannot log in or get a new file, because it has lost grants after the backup; to admit it, run cotalctl principal takeover " + h.Dot() +
 			", and repeat cotalctl principal grant"
