@@ -29,9 +29,10 @@ const (
 
 // allowances has what a connection may still send: by subject, and one for all posts.
 type allowances struct {
-	mu    sync.Mutex
-	all   map[string]*allowance
-	swept time.Time
+	mu     sync.Mutex
+	all    map[string]*allowance
+	swept  time.Time
+	paused time.Time // when the services last asked for a pause
 }
 
 type allowance struct {
@@ -75,7 +76,7 @@ func (c *Conn) awaitAllowance(ctx context.Context, key, subject string, size int
 	case a.turn <- struct{}{}:
 		defer func() { <-a.turn }()
 	case <-ctx.Done():
-		return brokerError(ctx.Err(), ep.NotExecuted)
+		return c.brokerError(ctx.Err(), ep.NotExecuted)
 	}
 	if key == allPosts && time.Since(a.used) > time.Second {
 		a.set(freePosts, freePostBytes, allowanceLife)
@@ -115,8 +116,8 @@ func (c *Conn) renewAllowance(ctx context.Context, a *allowance, subject string,
 			a.set(mostWanted, max(size, freePostBytes), unaskedLife)
 			return nil
 		case allowed.Messages > 0:
-			if pause > 0 && retry.Sleep(ctx, pause) != nil {
-				return brokerError(ctx.Err(), ep.NotExecuted)
+			if pause > 0 && c.pause(ctx, pause) != nil {
+				return c.brokerError(ctx.Err(), ep.NotExecuted)
 			}
 			a.set(allowed.Messages, int64(allowed.Messages)*size, allowanceLife)
 			return nil
@@ -124,6 +125,26 @@ func (c *Conn) renewAllowance(ctx context.Context, a *allowance, subject string,
 			return declined(ep.ResourceExhausted, "%s", allowed.Refusal)
 		}
 	}
+}
+
+// Slowed sets a function that is called when the space begins to slow this sender, so that others get their turn. It is called again only
+// after a minute without a pause.
+func Slowed(tell func()) Option {
+	return func(o *options) error {
+		o.slowed = tell
+		return nil
+	}
+}
+
+func (c *Conn) pause(ctx context.Context, length time.Duration) error {
+	c.allowances.mu.Lock()
+	begins := time.Since(c.allowances.paused) > allowanceLife
+	c.allowances.paused = time.Now()
+	c.allowances.mu.Unlock()
+	if begins && c.slowed != nil {
+		c.slowed()
+	}
+	return retry.Sleep(ctx, length)
 }
 
 // patienceOf returns how long a question may take, so that most of the time is left for the message. ctx has a deadline.

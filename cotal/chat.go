@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -125,7 +126,7 @@ func (c *Conn) readMessages(ctx context.Context, q ep.Query) (page ep.Page, err 
 	default:
 		page.Items, err = ch.queues[q.Of].Read(ctx, q, time.Now().Add(wait))
 	}
-	return page, brokerError(err, ep.NotExecuted)
+	return page, c.brokerError(err, ep.NotExecuted)
 }
 
 // unlessRefused runs a request that publishes on subject, and cancels it as soon as the broker denies that publish.
@@ -149,23 +150,31 @@ func atBound(err error) bool {
 	return store.CodeOf(err) == jsapi.CodeStoreFailed && strings.Contains(err.Error(), "maximum bytes")
 }
 
-// brokerError converts the error of a JetStream request to an [*Error]. outcome is used if the request got no answer.
-func brokerError(err error, outcome ep.Outcome) error {
-	switch _, coded := errors.AsType[*Error](err); {
-	case err == nil || coded:
+// brokerError converts the error of a JetStream request to an [*Error]. It has the given outcome, unless it proves that nothing was stored.
+func (c *Conn) brokerError(err error, outcome ep.Outcome) error {
+	if _, coded := errors.AsType[*Error](err); err == nil || coded {
 		return ep.AsReceived(err)
-	case store.CodeOf(err) == store.CodeNoConsumer:
-		return declined(ep.FailedPrecondition, "the lifecycle is not provisioned, or is retired: %v", err)
-	case store.IsFull(err):
-		return declined(ep.Unavailable, "the space is full: %v", err)
-	case atBound(err):
-		return declined(ep.Unavailable, "unread messages have filled their stream, and the operator's status shows whose they are: %v", err)
-	case store.CodeOf(err) != 0:
-		return declined(ep.Unavailable, "%v", err)
-	case errors.Is(err, context.Canceled):
-		return ep.AsReceived(ep.Errorf(ep.Cancelled, outcome, "%v", err))
-	case errors.Is(err, context.DeadlineExceeded):
-		return ep.AsReceived(ep.Errorf(ep.DeadlineExceeded, outcome, "%v", err))
 	}
-	return ep.AsReceived(ep.Errorf(ep.Unavailable, outcome, "%v", err))
+	if errors.Is(err, store.ErrNotStored) {
+		outcome = ep.NotExecuted
+	}
+	code := ep.Unavailable
+	cause := ""
+	switch silence := lasting.Silence(c.nc); {
+	case store.CodeOf(err) == store.CodeNoConsumer:
+		code = ep.FailedPrecondition
+		cause = "the lifecycle is not provisioned, or is retired: "
+	case store.IsFull(err):
+		cause = "the space is full: "
+	case atBound(err):
+		cause = "unread messages have filled their stream, and the operator's status shows whose they are: "
+	case errors.Is(err, context.Canceled):
+		code = ep.Cancelled
+	case silence != nil:
+		cause = silence.Error() + ": "
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		code = ep.DeadlineExceeded
+	}
+	return ep.AsReceived(ep.Errorf(code, outcome, "%s%v", cause, err))
 }

@@ -39,6 +39,7 @@ type options struct {
 	nats  []nats.Option
 
 	oneTask, noTasks, patient bool
+	slowed                    func()
 
 	plane exchange.Client
 	login *login // set instead of file

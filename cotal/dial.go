@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -38,9 +39,7 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 	u := c.user(user)
 	l := &link{index: user}
 	l.user.Store(&u)
-	options := slices.Concat([]nats.Option{nats.Name("cotal " + u.Tag("profile")), nats.ReconnectBufSize(-1), nats.ReconnectWait(unsetWait),
-		nats.MaxReconnects(maxReconnects), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats,
-		[]nats.Option{l.login(), nats.CustomInboxPrefix(u.Inbox())})
+	options := slices.Concat(usualOptions("cotal "+u.Tag("profile")), c.nats, []nats.Option{l.login(), nats.CustomInboxPrefix(u.Inbox())})
 	if c.login != nil {
 		options = append(options, c.login.option(), nats.IgnoreAuthErrorAbort()) // endIfRevoked decides when to give up
 	} else if c.renews() {
@@ -51,7 +50,7 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 	}
 	connected := make(chan struct{})
 	defer close(connected)
-	options = append(options, backOff, func(o *nats.Options) error {
+	options = append(options, l.countGreetings, backOff, func(o *nats.Options) error {
 		if c.login != nil {
 			o.CustomReconnectDelayCB = c.endIfRevoked(l, connected, o.CustomReconnectDelayCB)
 		}
@@ -61,9 +60,12 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 		return nil
 	})
 	for range connectAttempts {
-		if l.nc, err = nats.Connect(c.url, options...); !dropped(err) {
+		if l.nc, err = nats.Connect(c.url, lasting.Options(options...)...); !dropped(err) {
 			break
 		}
+	}
+	if dropped(err) && l.greetings.Load() == 0 {
+		return nil, fmt.Errorf("%w: the connection is accepted, and closed before a server has greeted", nats.ErrNoServers)
 	}
 	if err != nil {
 		return nil, explain(u, err)
@@ -74,6 +76,23 @@ func (c *Conn) dial(user int) (_ *nats.Conn, err error) {
 		err = c.renewWith(l)
 	}
 	return l.nc, cmp.Or(err, checkFloor(l.nc))
+}
+
+// usualOptions come before the caller's. They depart from [lasting.Options] where §13.12 wants an end, and in the pause of [backOff].
+func usualOptions(name string) []nats.Option {
+	return []nats.Option{nats.Name(name), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}),
+		nats.MaxReconnects(maxReconnects), lasting.UntilRefused, nats.ReconnectWait(unsetWait)}
+}
+
+// countGreetings must follow the option of the login. A frozen server or a load balancer accepts connections too, but only after a greeting
+// does the client present its credential.
+func (l *link) countGreetings(o *nats.Options) error {
+	present := o.UserJWT
+	o.UserJWT = func() (string, error) {
+		l.greetings.Add(1)
+		return present()
+	}
+	return nil
 }
 
 // backOff sets the pause between two rounds over the servers, unless the caller has chosen one. It must follow the option of the login.
@@ -109,17 +128,17 @@ func backOff(o *nats.Options) error {
 
 // limitDrops wraps the pause of a link. It ends c if rounds have for too long reached a server, and got neither in nor a refusal.
 func (c *Conn) limitDrops(l *link, connected <-chan struct{}, pause nats.ReconnectDelayHandler) nats.ReconnectDelayHandler {
-	var reached uint64 // nats.go counts each connection that a server has accepted
+	var reached uint64
 	var drops int
 	return func(round int) time.Duration {
 		<-connected
 		nc := l.nc
 		before := reached
-		reached = nc.Stats().Reconnects
+		reached = l.greetings.Load()
 		_, _, refusal := l.refusal()
 		next := pause(round)
 		drops += max(1, int(next/reconnectWait))
-		if round <= 1 || reached == before || refusal != nil || isRefusal(nc.LastError()) {
+		if round <= 1 || reached == before || refusal != nil || isRefusal(nc.LastError()) || natserr.TimedOut(nc.LastError()) {
 			drops = 0
 		}
 		if drops >= maxReconnects {
@@ -133,10 +152,10 @@ func (c *Conn) limitDrops(l *link, connected <-chan struct{}, pause nats.Reconne
 // endWith ends c when a link closes. It also closes the link if that reconnects to a server that is too old (see [checkFloor]).
 func (c *Conn) endWith(l *link) {
 	nc := l.nc
-	var admitted uint64 // the reconnect count at the last successful reconnect; nats.go runs its handlers one at a time
+	admitted := l.greetings.Load() // as at the last login; nats.go runs its handlers one at a time
 	reconnected, closed := nc.ReconnectHandler(), nc.ClosedHandler()
 	nc.SetReconnectHandler(func(nc *nats.Conn) {
-		admitted = nc.Stats().Reconnects
+		admitted = l.greetings.Load()
 		l.forgetRefusals()
 		if err := checkFloor(nc); err != nil {
 			c.end(err)
@@ -147,7 +166,7 @@ func (c *Conn) endWith(l *link) {
 	})
 	nc.SetClosedHandler(func(nc *nats.Conn) {
 		err := cmp.Or(nc.LastError(), nats.ErrConnectionClosed)
-		if errors.Is(err, nats.ErrNoServers) && nc.Stats().Reconnects >= admitted+connectAttempts {
+		if errors.Is(err, nats.ErrNoServers) && l.greetings.Load() >= admitted+connectAttempts {
 			err = io.EOF // servers were reachable, but each dropped the connection
 		}
 		c.end(fmt.Errorf("the connection is closed: %w", explain(*l.user.Load(), err)))

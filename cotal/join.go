@@ -120,7 +120,7 @@ func (c *Conn) channelState(ctx context.Context, channel string) (state ep.Chann
 	} else {
 		_, err = c.readOne(ctx, ep.OfChannels, channel, &state)
 	}
-	return state, brokerError(err, ep.NotExecuted)
+	return state, c.brokerError(err, ep.NotExecuted)
 }
 
 // subscribe returns when the broker has accepted the subscription, and ends the membership if the broker refuses it later.
@@ -148,7 +148,7 @@ func (m *Membership) subscribe(ctx context.Context) error {
 			return nil
 		}
 		if _ = sub.Unsubscribe(); err != nil {
-			return brokerError(err, ep.NotExecuted)
+			return c.brokerError(err, ep.NotExecuted)
 		} else if sysapi.Denied(last, subject) {
 			return denial
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -43,9 +44,8 @@ func (c *Conn) askPlane(ctx context.Context, route string, in, out any) error {
 // dialBearer connects with a login token of the plane. The caller closes the connection, and c outlives it.
 func (c *Conn) dialBearer(b exchange.Bearer, more ...nats.Option) (*nats.Conn, error) {
 	_, login := b.Login()
-	nc, err := nats.Connect(c.url, slices.Concat([]nats.Option{nats.Name("cotal bearer"), nats.ReconnectBufSize(-1), nats.ReconnectWait(unsetWait),
-		nats.MaxReconnects(maxReconnects), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats, login, more,
-		[]nats.Option{backOff, nats.ClosedHandler(nil)})...) // the user's ClosedHandler is meant for c, not for this connection
+	last := []nats.Option{backOff, nats.ClosedHandler(nil)} // the user's ClosedHandler is meant for c, not for this connection
+	nc, err := nats.Connect(c.url, lasting.Options(slices.Concat(usualOptions("cotal bearer"), c.nats, login, more, last)...)...)
 	if err != nil {
 		return nil, ep.Errorf(ep.Unavailable, ep.Unknown, "connect with the plane's login token: %v", err)
 	}

@@ -52,13 +52,13 @@ func (c *Conn) SetStatus(ctx context.Context, status wire.PresenceStatus, activi
 		return err
 	})
 	if err != nil && !store.IsFull(err) {
-		return brokerError(err, ep.Unknown)
+		return c.brokerError(err, ep.Unknown)
 	} else if ch.presence.Status == "" {
 		go c.keepBeating()
 		c.onClose(c.beat)
 	}
 	ch.presence = p
-	return brokerError(err, ep.Unknown)
+	return c.brokerError(err, ep.Unknown)
 }
 
 // SetAttention tells peers which messages the principal prefers, from its next heartbeat or [Conn.SetStatus] on. It filters nothing. Each
@@ -116,7 +116,7 @@ func (c *Conn) Roster(ctx context.Context) ([]wire.Presence, error) {
 		}
 	})
 	if err != nil {
-		return nil, brokerError(err, ep.NotExecuted)
+		return nil, c.brokerError(err, ep.NotExecuted)
 	}
 	return slices.SortedFunc(maps.Values(peers), func(a, b wire.Presence) int { return cmp.Compare(a.Card.ID, b.Card.ID) }), nil
 }

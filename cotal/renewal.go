@@ -46,6 +46,8 @@ type link struct {
 	nc    *nats.Conn
 	inbox *inbox.Box
 
+	greetings atomic.Uint64 // how often a server has asked for the credential
+
 	mu       sync.Mutex
 	refusals []error // of the current user, since the last connect
 }

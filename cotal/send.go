@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -49,6 +50,13 @@ func ReplyTo(id string) SendOption { return func(m *wire.CotalMessage) { m.Reply
 // InContext names the conversation that the message belongs to.
 func InContext(id string) SendOption { return func(m *wire.CotalMessage) { m.ContextID = id } }
 
+// Resend repeats a message whose outcome is unknown, under the id that [Conn.Post] has returned for it. The broker stores an id only once
+// in two minutes. It does not compare the texts.
+func Resend(id string) SendOption { return func(m *wire.CotalMessage) { m.ID = id } }
+
+// ownID matches the ids that Post makes. A stream compares the ids of all senders, so one that a program chooses could suppress a message.
+var ownID = lazy.Regexp(`^[A-Z2-7]{26}$`)
+
 // Parts adds content after the text: data, artifacts, extensions.
 func Parts(parts ...wire.Part) SendOption {
 	return func(m *wire.CotalMessage) { m.Parts = append(m.Parts, parts...) }
@@ -61,9 +69,24 @@ func (c *Conn) Send(ctx context.Context, to Destination, text string, opts ...Se
 	return err
 }
 
-// Post is [Conn.Send], and returns the id of the message.
+// Post is [Conn.Send], and returns the id of the message. After the outcome unknown, pass that id to [Resend].
 func (c *Conn) Post(ctx context.Context, to Destination, text string, opts ...SendOption) (string, error) {
 	m, stream, what := c.compose(to, text, opts)
+	if m.ID == "" {
+		m.ID = rand.Text()
+		return c.post(ctx, to, m, stream, what)
+	}
+	if !ownID().MatchString(m.ID) {
+		return "", declined(ep.BadRequest, "%.40q is not the id of an earlier attempt", m.ID)
+	}
+	_, err := c.post(ctx, to, m, stream, what)
+	if failure, ok := errors.AsType[*Error](err); ok {
+		failure.Outcome = ep.Unknown // a refusal says nothing about the earlier attempt
+	}
+	return m.ID, err
+}
+
+func (c *Conn) post(ctx context.Context, to Destination, m wire.CotalMessage, stream, what string) (string, error) {
 	if to.name == "" {
 		return "", declined(ep.BadRequest, "a message needs a channel, a peer or a role")
 	} else if err := m.Validate(); err != nil {
@@ -86,19 +109,19 @@ func (c *Conn) Post(ctx context.Context, to Destination, text string, opts ...Se
 	err = c.unlessRefused(ctx, subject.String(), what+to.name, func(ctx context.Context) error {
 		return retry.For(ctx, min(refusalTime, 2*patienceOf(ctx)), refusalPause, func() (bool, error) {
 			_, err := store.Stream(c.nc, c.space.Stream(stream)).Append(ctx, subject.String(), body, nats.Header{nats.MsgIdHdr: {m.ID}})
-			return atBound(err), err // the plane may be about to make room
+			return atBound(err) && errors.Is(err, store.ErrNotStored), err // the plane may be about to make room
 		})
 	})
 	if errors.Is(err, nats.ErrMaxPayload) {
 		err = declined(ep.ResourceExhausted, "the message has %d bytes plus a header; the broker's max_payload is %d", len(body), c.nc.MaxPayload())
 	}
-	return m.ID, brokerError(err, ep.Unknown)
+	return m.ID, c.brokerError(err, ep.Unknown)
 }
 
 func (c *Conn) compose(to Destination, text string, opts []SendOption) (m wire.CotalMessage, stream, what string) {
 	ch := c.messaging()
 	ch.mu.Lock()
-	m = wire.CotalMessage{ID: rand.Text(), TS: float64(time.Now().UnixMilli()), Space: string(c.space),
+	m = wire.CotalMessage{TS: float64(time.Now().UnixMilli()), Space: string(c.space),
 		From: wire.EndpointRef{ID: c.self.ID, Name: c.self.Principal().Actor, Role: ch.role}}
 	ch.mu.Unlock()
 	for _, opt := range opts {

@@ -221,6 +221,9 @@ func judgeConsumerHealth(j *judging) []Result {
 					Got: fmt.Sprintf("%d messages wait for an acknowledgement, which is its max_ack_pending; %d more are not delivered yet",
 						c.AckPending, c.Pending),
 					Hint: "check that its client is running: nothing more is delivered until it acknowledges"})
+			case j.staysSingle(h, c):
+				f.rows = append(f.rows, Result{Object: c.object() + h.of, Status: Pass, Server: at(c.server), Want: "the replicas of its stream",
+					Got: "one replica, so it delivers nothing while its server is down", Hint: "run " + j.provisioner()})
 			}
 		})
 		f.unseen = cmp.Or(f.unseen, away)
@@ -228,6 +231,15 @@ func judgeConsumerHealth(j *judging) []Result {
 		f.got = textfmt.Count(n, "durable") + " with a leader and current replicas"
 		return f
 	})
+}
+
+// staysSingle reports whether a durable of a replicated stream has one replica, which its declaration no longer asks for.
+func (j *judging) staysSingle(h *seenAccount, c seenConsumer) bool {
+	single := resources.Number(c.Config["num_replicas"]) == 1 && resources.Number(h.config(c.stream)["num_replicas"]) > 1
+	if !single || j.expect.Shape == nil {
+		return false
+	}
+	return slices.ContainsFunc(j.expect.Shape.Recognize(h.account, c.stream, c.Name), j.expect.Shape.InheritsReplicas)
 }
 
 // paused fails for a consumer that a profile reads from. Any other gets advice.

@@ -1,8 +1,10 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
@@ -22,10 +24,24 @@ func judgeRoutes(j *judging) (rows []Result) {
 			r.Got = "no route to " + strings.Join(slice.Map(cut, func(p Peer) string { return p.Name }), ", ")
 			r.Hint = "open the route between these servers: each must reach the address that the other advertises for routes (advertise or " +
 				"listen in its cluster block), and their logs say what fails"
+		} else if lasts := m.silenceLasts(); lasts > longestSilence && !j.expect.NoContract {
+			r.Got = fmt.Sprintf("to all, but it keeps a silent client or route for up to %v", lasts)
+			r.Hint = "meanwhile a share of the logins and calls is lost: set ping_interval: \"6s\" and ping_max: 3, as cotalctl broker config does"
 		}
 		rows = append(rows, r)
 	}
 	return rows
+}
+
+// longestSilence is how long a server may keep a silent peer, if work is to resume within 45 s.
+const longestSilence = 30 * time.Second
+
+// silenceLasts returns 0 if that is not known. A server skips one ping after data, and closes a connection instead of a ping too many.
+func (m *member) silenceLasts() time.Duration {
+	if m.varz == nil {
+		return 0
+	}
+	return m.varz.PingInterval * time.Duration(m.varz.PingMax+2)
 }
 
 // routePeers returns the other servers of m's cluster that are running: they have answered, or have a route to one that has. It returns

@@ -48,6 +48,9 @@ type Varz struct {
 	MaxSubscriptions int `json:"max_subscriptions,omitempty"` // of one connection; 0 is no limit
 
 	Tags []string `json:"tags,omitempty"` // by which streams are placed
+
+	PingInterval time.Duration `json:"ping_interval_ns,omitempty"` // 0 in older snapshots
+	PingMax      int           `json:"ping_max,omitempty"`
 }
 
 // Remote is a cluster that a gateway is configured to connect to.
@@ -131,6 +134,8 @@ type varzData struct {
 	Tags           []string        `json:"tags"`
 	MaxSubs        int             `json:"max_subscriptions"`
 	SlowConsumers  int64           `json:"slow_consumers"`
+	PingInterval   time.Duration   `json:"ping_interval"`
+	PingMax        int             `json:"ping_max"`
 	AuthTimeout    float64         `json:"auth_timeout"`
 	Now            time.Time       `json:"now"`
 	Start          time.Time       `json:"start"`
@@ -235,6 +240,7 @@ func (v *Varz) decode(s Server, data []byte) string {
 		LeafPort: d.Leaf.Port, MQTTPort: d.MQTT.Port, Between: d.between(), TLS: d.certificates(), JetStream: d.JetStream.read(s.Name),
 		Connections: d.Connections, MaxConnections: d.MaxConnections, SlowConsumers: d.SlowConsumers,
 		Leafs: d.Leafs, WebSocketPort: &d.Websocket.Port, Loaded: d.Loaded.UTC(), MaxSubscriptions: d.MaxSubs, Tags: d.Tags,
+		PingInterval: d.PingInterval, PingMax: d.PingMax,
 	}
 	if v.FeatureFlags == nil {
 		v.FeatureFlags = map[string]bool{}

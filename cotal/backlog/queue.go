@@ -213,6 +213,7 @@ func (q *Queue) release(ctx context.Context, asked time.Time) error {
 	q.mu.Lock()
 	lent := q.lent
 	q.held, q.lent = nil, map[string]loan{}
+	q.failure = nil
 	q.mu.Unlock()
 	var receipts []string
 	for _, l := range lent {

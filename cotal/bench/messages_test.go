@@ -44,6 +44,36 @@ func BenchmarkHistory(b *testing.B) {
 	timing.Turns(b, 9, timing.Ways{"mediated": page(mediated), "direct": page(direct)})
 }
 
+// BenchmarkBulkSender has a space for each way, because the services remember a sender for a minute.
+func BenchmarkBulkSender(b *testing.B) {
+	const greetingEvery = 10 * time.Second
+	length := time.Duration(timing.Size(20_000, 100)) * time.Millisecond
+	way := func(greets bool) func(*testing.B) {
+		return func(b *testing.B) {
+			s := cotaltest.New(b, cotaltest.Options{})
+			s.ServicesIn(s.PlaneEnv())
+			for i := range 5 {
+				s.Agent(fmt.Sprint("reader", i), channelGrants("direct"))
+			}
+			importer := s.Agent("importer", map[string]any{"allowPublish": []any{"team"}})
+			ann := s.Agent("ann", channelGrants("direct"))
+			for b.Loop() {
+				var greeted time.Time
+				posts := 0
+				for began := time.Now(); time.Since(began) < length; posts++ {
+					if greets && time.Since(greeted) >= greetingEvery {
+						greeted = time.Now()
+						cotaltest.OK(b, ann.Send(b.Context(), cotal.Channel("team"), "good morning"))
+					}
+					cotaltest.OK(b, importer.Send(b.Context(), cotal.Channel("team"), fmt.Sprint("line ", posts)))
+				}
+				timing.Figures{"posts/s": float64(posts) / length.Seconds()}.Report(b)
+			}
+		}
+	}
+	timing.Turns(b, 3, timing.Ways{"alone": way(false), "beside": way(true)})
+}
+
 func BenchmarkLongHeartbeats(b *testing.B) {
 	s, ctx := cotaltest.New(b, cotaltest.Options{}), b.Context()
 	s.Services()

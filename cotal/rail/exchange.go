@@ -8,12 +8,14 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // exchange is a request in flight.
 type exchange struct {
 	*line
+	conn *nats.Conn
 	id   string
 	bind *ep.Incarnation
 }
@@ -31,11 +33,11 @@ func (c *Caller) send(ctx context.Context, call Call, backlog int) (exchange, er
 	if err != nil {
 		return exchange{}, err
 	} else if ctx.Err() != nil {
-		return exchange{}, ended(ctx, ep.NotExecuted, a)
+		return exchange{}, ended(ctx, c.Conn, ep.NotExecuted, a)
 	} else if !inbox.Connected(c.Conn) {
 		return exchange{}, errNotConnected()
 	}
-	x := exchange{id: r.ID, bind: call.Bind}
+	x := exchange{conn: c.Conn, id: r.ID, bind: call.Bind}
 	if reusable(call) {
 		x.line = c.idle.take(a)
 	}
@@ -56,7 +58,7 @@ func (x exchange) next(ctx context.Context) (Answer, error) {
 	for a := &x.address; ; {
 		select {
 		case <-ctx.Done():
-			return Answer{}, ended(ctx, ep.Unknown, *a)
+			return Answer{}, ended(ctx, x.conn, ep.Unknown, *a)
 		case msg := <-x.events:
 			switch msg {
 			case noResponders:
@@ -85,9 +87,12 @@ func how(a *ep.Address) (text string) {
 	return text + map[ep.Rail]string{ep.All: " on all instances", ep.Inst: " on instance " + a.Instance}[a.Rail]
 }
 
-func ended(ctx context.Context, outcome ep.Outcome, a ep.Address) error {
+func ended(ctx context.Context, nc *nats.Conn, outcome ep.Outcome, a ep.Address) error {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return ep.Errorf(ep.Cancelled, outcome, "the call of %s was cancelled", a.Command)
+	}
+	if silence := lasting.Silence(nc); silence != nil {
+		return ep.Errorf(ep.DeadlineExceeded, outcome, "no answer to %s, because %v", a.Command, silence)
 	}
 	return ep.Errorf(ep.DeadlineExceeded, outcome, "%s has not answered %s in time", a.Endpoint, a.Command)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -261,7 +262,8 @@ func (d *Durable) missing(ctx context.Context) error {
 	case CodeOf(err) == CodeNoConsumer:
 		return d.fail(err)
 	case err != nil && d.MustAnswer && ctx.Err() == nil && d.Conn.IsConnected():
-		return ep.Refuse(ep.Unavailable, "%v", d.fail(errors.New("it does not answer, so its server may be down")))
+		unanswered := d.fail(errors.New("JetStream does not answer for it; a server may be down, until the others have elected a leader"))
+		return ep.Refuse(ep.Unavailable, "%v", cmp.Or(lasting.Ask(d.Conn), unanswered))
 	}
 	return nil
 }

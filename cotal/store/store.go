@@ -29,7 +29,14 @@ const (
 var (
 	ErrLost   = errors.New("another write came first")
 	ErrMarker = errors.New("it has a deletion marker")
+	// ErrNotStored is in an error of [Store.Append] if the message is provably not stored. After any other error, it may be.
+	ErrNotStored = errors.New("the message is not stored")
 )
+
+// notStored adds [ErrNotStored] to an error, and keeps its text.
+type notStored struct{ error }
+
+func (e notStored) Unwrap() []error { return []error{e.error, ErrNotStored} }
 
 // APIError is a refusal by JetStream.
 type APIError struct {
@@ -142,10 +149,14 @@ func (s Store) fail(key string, err error) error {
 // keeps it from being stored twice.
 func (s Store) Append(ctx context.Context, key string, data []byte, header nats.Header) (uint64, error) {
 	ack, err := client(s.Conn).Publish(ctx, s.Name, &nats.Msg{Subject: s.prefix + key, Data: data, Header: header})
-	if err != nil {
-		return 0, s.fail(key, public(ctx, s.prefix+key, err))
+	if err == nil {
+		return ack.Seq, nil
 	}
-	return ack.Seq, nil
+	failure := s.fail(key, public(ctx, s.prefix+key, err))
+	if jsapi.NotStored(err) {
+		return 0, notStored{failure}
+	}
+	return 0, failure
 }
 
 // Update stores a message if the key's last sequence is still the given one; 0 means that the key is absent. [ErrLost] can also mean that

@@ -908,7 +908,6 @@ consumers:
     ack: explicit
     ack_wait: 60000ms
     max_deliver: -1
-    replicas: 1                          # with three, each agent would cost a second Raft group (design/cotal#consumer-replicas)
     unique: "as chatHistD"
     cite: "§8 Durable consumers"
 

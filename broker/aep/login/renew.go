@@ -12,12 +12,12 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/wake"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 const (
-	reconnectWait = 100 * time.Millisecond
-	pingInterval  = 5 * time.Second
-	retryWait     = time.Second // delay before retrying an admission that failed temporarily
+	leastRenewalWait = 100 * time.Millisecond
+	retryWait        = time.Second // delay before retrying an admission that failed temporarily
 
 	// freshFor is the maximum age of a JWT that is used to reconnect. An older JWT may have been revoked while there was no connection to
 	// drop.
@@ -54,12 +54,11 @@ func (l *Login) sign(ctx context.Context, g Grant) error {
 }
 
 func (l *Login) options(key nkeys.KeyPair) []nats.Option {
-	return []nats.Option{
-		nats.Name("cotalctl aep " + l.Name), nats.UserJWT(l.present, key.Sign),
+	return lasting.Options(
+		nats.Name("cotalctl aep "+l.Name), nats.UserJWT(l.present, key.Sign),
 		nats.CustomInboxPrefix(cmp.Or(l.grant.Inbox, "_INBOX")),
-		nats.PingInterval(pingInterval), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectBufSize(-1),
-		nats.ReconnectWait(reconnectWait), nats.ReconnectJitter(reconnectWait, reconnectWait),
-		nats.DisconnectErrHandler(func(*nats.Conn, error) {
+		nats.DisconnectErrHandler(func(nc *nats.Conn, err error) {
+			lasting.WarnOfSilence(l.logins.log.With("name", l.Name))(nc, err)
 			back := make(chan struct{})
 			l.back.CompareAndSwap(nil, &back)
 			l.wake()
@@ -77,7 +76,7 @@ func (l *Login) options(key nkeys.KeyPair) []nats.Option {
 				l.logins.log.Warn("connection error", "name", l.Name, "error", err)
 			}
 		}),
-	}
+	)
 }
 
 // present returns the JWT for a connection attempt. It runs under the connection's lock, so it wakes keep to renew a stale JWT instead of
@@ -129,7 +128,7 @@ func (l *Login) keep() {
 
 // untilRenewal returns half of the remaining lifetime of the connection's JWT, so checks get more frequent as the expiry approaches.
 func (l *Login) untilRenewal() time.Duration {
-	return max(time.Until(l.connUser.Load().expires)/2, reconnectWait)
+	return max(time.Until(l.connUser.Load().expires)/2, leastRenewalWait)
 }
 
 // switchToNewJWT reconnects with the new JWT, if that lasts longer and the current one is past half of its lifetime.

@@ -6,6 +6,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -21,6 +22,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -119,7 +121,7 @@ func (s *Store) TakesState() error {
 
 func (s *Store) stalled() error {
 	if since := s.committing.Load(); since != nil && time.Since(*since) > stallAfter && s.Err() == nil {
-		return errors.New("the server does not answer a commit")
+		return cmp.Or(lasting.Silence(s.conn), errors.New("the server does not answer a commit"))
 	}
 	return s.Err()
 }

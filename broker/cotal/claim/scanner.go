@@ -15,12 +15,10 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
-const (
-	pingEvery   = 10 * time.Second // a scanner disconnects from a silent server after three intervals
-	longestScan = 2 * time.Minute
-)
+const longestScan = 2 * time.Minute
 
 var patternSyntax = lazy.Regexp(`^[a-z]+(\.([-/=\w]+|\*))*\.([-/=\w]+|\*|>)$`)
 
@@ -40,7 +38,7 @@ func newScanner(profile, bucket, consumer string, families ...string) *scanner {
 }
 
 func (s *scanner) connect(ctx context.Context, config Config) (err error) {
-	if s.conn, err = config.Dial(ctx, s.profile, s.seal); err != nil {
+	if s.conn, err = config.Dial(ctx, s.profile, lasting.Options(s.seal)...); err != nil {
 		return err
 	}
 	if s.conn.Opts.AllowReconnect || s.identity.UserNkey == "" {
@@ -59,7 +57,8 @@ func (s *scanner) seal(o *nats.Options) error {
 	if present == nil {
 		return errors.New("a scanner needs a user JWT")
 	}
-	o.AllowReconnect, o.RetryOnFailedConnect, o.PingInterval, o.MaxPingsOut = false, false, pingEvery, 2
+	o.AllowReconnect = false
+	o.RetryOnFailedConnect = false
 	o.UserJWT = func() (string, error) {
 		token, err := present()
 		if err != nil {

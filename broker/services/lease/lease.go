@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -75,8 +76,16 @@ func (l *Lease) write(ctx context.Context, nc *nats.Conn, released ep.Incarnatio
 // Take waits until the lease has expired, is released or already belongs to this copy, and takes it. It returns the released incarnation,
 // if any. It calls waiting for each holder that it waits for.
 func (l *Lease) Take(ctx context.Context, nc *nats.Conn, waiting func(holder string)) (released ep.Incarnation, err error) {
+	return l.TakeIf(ctx, nc, waiting, func() error { return nil })
+}
+
+// TakeIf is [Lease.Take], but leaves an expired lease alone if mayReplace fails. Its holder may only be cut off, and return.
+func (l *Lease) TakeIf(ctx context.Context, nc *nats.Conn, waiting func(holder string), mayReplace func() error) (released ep.Incarnation, err error) {
 	for last := ""; ; {
 		r, revision, err := l.read(ctx, nc)
+		if err == nil && revision == 0 {
+			err = mayReplace()
+		}
 		if err != nil {
 			return released, err
 		}
@@ -94,13 +103,41 @@ func (l *Lease) Take(ctx context.Context, nc *nats.Conn, waiting func(holder str
 	}
 }
 
-// Confirm renews the lease, and fails with [ErrLost] if another copy may have held it since this copy's last write.
+// Confirm renews the lease, and fails with [ErrLost] if another copy may have held it since this copy has taken it. It never takes an
+// expired lease, so an entry with the holder's name proves that. The plane may therefore call it for the holder.
 func (l *Lease) Confirm(ctx context.Context, nc *nats.Conn) error {
-	err := l.write(ctx, nc, ep.Incarnation{}, l.revision)
-	if errors.Is(err, store.ErrLost) {
-		return ErrLost
+	for {
+		r, revision, err := l.read(ctx, nc)
+		if err != nil {
+			return err
+		}
+		if r != (row{Holder: l.Holder}) {
+			return ErrLost
+		}
+		if err := l.write(ctx, nc, ep.Incarnation{}, revision); !errors.Is(err, store.ErrLost) {
+			return err
+		}
 	}
-	return err
+}
+
+// While confirms the lease before work, all the time that it runs, and after it. It returns the error of work, or else of a confirmation.
+func (l *Lease) While(ctx context.Context, nc *nats.Conn, work func() error) error {
+	if err := l.Confirm(ctx, nc); err != nil {
+		return err
+	}
+	renewing, stop := context.WithCancel(ctx)
+	var renewer sync.WaitGroup
+	renewer.Go(func() {
+		for retry.Sleep(renewing, renewInterval) == nil && !errors.Is(l.Confirm(renewing, nc), ErrLost) {
+		}
+	})
+	err := work()
+	stop()
+	renewer.Wait()
+	if err != nil {
+		return err
+	}
+	return l.Confirm(ctx, nc)
 }
 
 // Keep renews the lease until ctx ends or another copy has it. A lease that has merely expired, as during a leader election, is taken

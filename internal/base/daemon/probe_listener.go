@@ -47,7 +47,7 @@ func (p *ProbeListener) Serve(handler http.Handler) error {
 
 // Away reports the process as healthy but not ready, while its space is being moved or restored.
 func (p *ProbeListener) Away() error {
-	return p.Serve(Probes(prometheus.Gatherers{}, func() bool { return true }, func() bool { return false }))
+	return p.Serve(Probes(prometheus.Gatherers{}, func() bool { return true }, func() bool { return false }, nil))
 }
 
 // Close stops listening, until the next Serve.

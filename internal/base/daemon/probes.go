@@ -3,6 +3,7 @@ package daemon
 import (
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -16,21 +17,25 @@ func WithRuntime(metrics prometheus.Gatherer) prometheus.Gatherer {
 	return prometheus.Gatherers{metrics, runtime}
 }
 
-// Probes serves /metrics, /healthz and /readyz of any process.
-func Probes(metrics prometheus.Gatherer, healthy, ready func() bool) http.Handler {
+// Probes serves /metrics, /healthz and /readyz of any process. A failed probe has a further line for each of causes, which may be nil.
+func Probes(metrics prometheus.Gatherer, healthy, ready func() bool, causes func() []string) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
-	mux.Handle("GET /healthz", probe(healthy))
-	mux.Handle("GET /readyz", probe(ready))
+	mux.Handle("GET /healthz", probe(healthy, causes))
+	mux.Handle("GET /readyz", probe(ready, causes))
 	return mux
 }
 
-func probe(ok func() bool) http.HandlerFunc {
+func probe(ok func() bool, causes func() []string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
-		if !ok() {
-			http.Error(w, "unavailable", http.StatusServiceUnavailable)
+		if ok() {
+			fmt.Fprintln(w, "ok")
 			return
 		}
-		fmt.Fprintln(w, "ok")
+		lines := []string{"unavailable"}
+		if causes != nil {
+			lines = append(lines, causes()...)
+		}
+		http.Error(w, strings.Join(lines, "\n"), http.StatusServiceUnavailable)
 	}
 }

@@ -115,7 +115,10 @@ func (r Record) stopRenewals(d keydir.Denial) error {
 	}
 	for _, m := range roster.Users {
 		revoked := d.Users[m.Newest().Account]
-		m.Revoked = m.Revoked || revoked[jwt.All] > 0 || revoked[m.Newest().User] > 0
+		if revoked[jwt.All] > 0 || revoked[m.Newest().User] > 0 {
+			m.Revoked = true
+			m.Removed = false
+		}
 	}
 	for _, i := range roster.Ended { // a killed apply may have been about to replace it
 		if roster.Users[i.Name] == nil && slices.Contains(d.Keys, i.User) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 // loginWait replaces nats.go's default timeout of two seconds, which is about as long as a server takes to refuse an unknown account.
@@ -81,7 +82,7 @@ type attempt struct {
 }
 
 func (a *attempt) option(o *nats.Options) error {
-	d := &dialer{attempt: a, options: o, through: proxy(o)}
+	d := &dialer{attempt: a, options: o, through: proxy(o), watch: lasting.NewWatch(o)}
 	o.CustomDialer = d
 	o.SkipHostLookup = true // nats.go would pass an IP address, but the certificate is for the host name
 	if a.last != "" && !a.over.Load() {
@@ -96,7 +97,8 @@ func (a *attempt) option(o *nats.Options) error {
 type dialer struct {
 	*attempt
 	options  *nats.Options
-	through  nats.CustomDialer      // nil dials directly
+	through  nats.CustomDialer // nil dials directly
+	watch    *lasting.Watch
 	secured  atomic.Bool            // the last Dial completed a TLS handshake
 	answered atomic.Pointer[string] // the first address that has sent something
 }
@@ -129,6 +131,7 @@ func (d *dialer) Dial(network, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	way.Dial = d.watch.Over(way.Dial)
 	open := way.Open
 	if d.options.TLSHandshakeFirst || webSocket(d.options) { // the client speaks first, so there is no INFO to wait for
 		open = way.Connect
@@ -145,6 +148,9 @@ func (d *dialer) Dial(network, address string) (net.Conn, error) {
 	}
 	return &loginConn{Conn: conn, left: maxFirstLine, answered: answered, over: &d.over}, nil
 }
+
+// Watch implements [lasting.Watched].
+func (d *dialer) Watch() *lasting.Watch { return d.watch }
 
 // SkipTLSHandshake tells the client library that the handshake was done.
 func (d *dialer) SkipTLSHandshake() bool { return d.secured.Load() }

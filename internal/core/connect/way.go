@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 // Like is an option to reach another URL with the proxy and TLS settings of nc. It does not copy the credential.
@@ -77,7 +78,7 @@ func proxy(o *nats.Options) nats.CustomDialer {
 	if d, ok := o.CustomDialer.(*dialer); ok {
 		return d.through
 	}
-	return o.CustomDialer
+	return lasting.OwnDialer(o)
 }
 
 // tlsOf builds the TLS configuration that nats.go would use for o.

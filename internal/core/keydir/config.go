@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/nats-io/jwt/v2"
@@ -23,6 +24,13 @@ const (
 
 // maxPayloadForDefaultPending is half of the server's default max_pending of 64 MiB. A client must be able to have two messages pending.
 const maxPayloadForDefaultPending = 32 << 20
+
+// A server sends a share of a queue group's requests to a silent client or route until it drops that. These settings make it do so within
+// 30 s, instead of six minutes. The interval is above that of our clients, so a server need not ping them.
+const (
+	ClusterPingInterval = 6 * time.Second
+	ClusterPingMax      = 3
+)
 
 const pidKey = "pid_file"
 
@@ -100,7 +108,8 @@ func (d *Dir) HelmValues(options ServerOptions) (map[string]any, error) {
 	o, err := d.settings(options)
 	preloads := values{d.SystemAccount(): o.system}
 	merge := values{operatorKey: o.operator, "system_account": d.SystemAccount(), "resolver_preload": preloads,
-		"max_control_line": o.MaxControlLine, "max_payload": o.MaxPayload}
+		"max_control_line": o.MaxControlLine, "max_payload": o.MaxPayload, "ping_interval": ClusterPingInterval.String(),
+		"ping_max": ClusterPingMax}
 	if o.MaxPayload > maxPayloadForDefaultPending {
 		merge["max_pending"] = 2 * o.MaxPayload
 	}
@@ -140,6 +149,9 @@ func (d *Dir) ServerConfig(options ServerOptions) ([]byte, error) {
 	fmt.Fprintf(&b, "max_control_line: %d\nmax_payload: %d\n", o.MaxControlLine, o.MaxPayload)
 	if o.MaxPayload > maxPayloadForDefaultPending {
 		fmt.Fprintf(&b, "max_pending: %d\n", 2*o.MaxPayload)
+	}
+	if o.Store != "" { // a server on the directory itself is alone
+		fmt.Fprintf(&b, "ping_interval: %q\nping_max: %d\n", ClusterPingInterval, ClusterPingMax)
 	}
 	fmt.Fprintf(&b, "\n%s: %s\nsystem_account: %s\n", operatorKey, quote(o.operator), quote(d.SystemAccount()))
 	if o.sentinel != "" {

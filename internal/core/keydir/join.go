@@ -219,10 +219,17 @@ func joinRosters(leader *Roster, other Roster, now time.Time) error {
 			leader.Users[name] = theirs
 		default:
 			own.Revoked = own.Revoked || theirs.Revoked && !newest.Expired(now)
+			own.Removed = own.Removed && (theirs.Removed || !theirs.Revoked)
 			current := own.Newest()
 			for _, i := range append(slice.Filter(theirs.Issued, isNews), current) {
 				own.Add(i)
 			}
+		}
+	}
+	for name, own := range leader.Users {
+		if other.Users[name] == nil && !own.Revoked && endedThere(own.Newest()) {
+			own.Revoked = true
+			own.Removed = true
 		}
 	}
 	leader.Ended = append(leader.Ended, slice.Filter(other.Ended, isNews)...)

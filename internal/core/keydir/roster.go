@@ -31,6 +31,9 @@ type Member struct {
 	RenewAt int64             `json:"renew_at"`         // Unix seconds
 	Digest  string            `json:"digest"`           // SHA-256 of the newest credential's file
 	Revoked bool              `json:"revoked"`          // revoked by hand, so apply does not renew it
+
+	// Removed says that Revoked is not by hand: a restore has listed a user again whom a later policy had removed. The next removal ends it.
+	Removed bool `json:"removed,omitempty"`
 }
 
 // Newest is the record of the user's current credential.

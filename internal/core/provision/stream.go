@@ -67,6 +67,9 @@ func (p *planner) resource(ctx context.Context, r *contract.Resource) error {
 	}
 	if actual != nil {
 		declared = resources.Keeping(r, declared, actual.Config)
+		if err := p.replicateDurables(ctx, r, declared); err != nil {
+			return err
+		}
 	}
 	p.actions = append(p.actions, p.streamAction(r, declared, actual))
 	return nil

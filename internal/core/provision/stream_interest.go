@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -42,6 +43,39 @@ func (p *planner) inheritReplicas(ctx context.Context, stream string, next resou
 		case !foreign && err != nil:
 			return fmt.Errorf("replicas of consumer %s: %w", d.Name, err)
 		}
+	}
+	return nil
+}
+
+// replicateDurables plans the stream's replicas for the durables of lifecycles that an earlier contract has given fewer.
+func (p *planner) replicateDurables(ctx context.Context, r *contract.Resource, declared resources.Config) error {
+	want := resources.Number(declared[replicas])
+	if want <= 1 || declared["retention"] != "limits" {
+		return nil
+	}
+	shape, err := resources.Declare(p.space.Contract, p.space.Topology, p.space.Name, p.space.Replicas)
+	mayHaveOne := func(d *contract.Consumer) bool {
+		return d.Resource == r.ID && shape.InheritsReplicas(resources.Consumer{ID: d.ID})
+	}
+	if err != nil || !slices.ContainsFunc(sorted.Values(p.space.Contract.Consumers), mayHaveOne) {
+		return err
+	}
+	stream := declared["name"].(string)
+	durables, err := p.session.ConsumerInfos(ctx, p.account, stream)
+	if err != nil {
+		return err
+	}
+	for _, d := range durables {
+		own := resources.Number(d.Config[replicas])
+		named := slice.Filter(shape.Recognize(p.account, stream, d.Name), shape.InheritsReplicas)
+		if own == 0 || own >= want || len(named) == 0 {
+			continue
+		}
+		a := Action{Kind: KindConsumer, Name: stream + "/" + d.Name, Account: p.account, Action: Update}
+		a.Diff = []string{fmt.Sprintf("%s: %d → %d", replicas, own, want)}
+		a.Durable = &jsplan.Durable{Declared: d.Config, Actual: &d, Next: d.Config}
+		a.apply = func(ctx context.Context) error { return p.inherit(ctx, stream, d, named) }
+		p.actions = append(p.actions, a)
 	}
 	return nil
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 // Resident is a space opened by a long-running service. It locks the directory only for edits, rereads the signing key for each credential,
@@ -186,9 +187,6 @@ const SelfRenewing = " (self-renewing)"
 // DutyName is the name of a connection that [Resident.Dial] opens with a profile.
 func DutyName(profile string) string { return clientName + " " + profile + SelfRenewing }
 
-// redialWait is the pause between two attempts to reconnect.
-const redialWait = 100 * time.Millisecond
-
 // Dial connects with the credential that d describes. Each reconnect uses a new JWT for the same key, so an expiry only causes a reconnect.
 func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats.Conn, error) {
 	key, err := nkeys.CreatePairWithRand(nkeys.PrefixByteUser, r.env.Rand)
@@ -216,10 +214,8 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 		return cred.JWT, nil
 	}
 	options := slices.Concat([]nats.Option{nats.UserJWT(firstTwice(fresh), key.Sign), nats.CustomInboxPrefix(inbox),
-		nats.Name(DutyName(d.Profile)), nats.Timeout(r.req.Timeout), connect.Quiet(),
-		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
-	}, r.req.Options, more)
-	nc, err := connect.To(ctx, r.req.Server, options...)
+		nats.Name(DutyName(d.Profile)), nats.Timeout(r.req.Timeout), connect.Quiet()}, r.req.Options, more)
+	nc, err := connect.To(ctx, r.req.Server, lasting.Options(options...)...)
 	if err != nil {
 		return nil, connect.Explained("server "+connect.Redacted(r.req.Server), err)
 	}

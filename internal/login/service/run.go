@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -12,13 +13,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
 const (
-	retryWait    = 250 * time.Millisecond // shorter than the clients' wait, so that the service reconnects first
-	pingInterval = 5 * time.Second
-	missedPings  = 5 // under a herd, a server reads the service's connection many seconds late
+	longestPause = 200 * time.Millisecond // shorter than the clients' wait, so that the service reconnects first
+	flushWait    = 5 * time.Second
 )
 
 // Run connects, answers logins until ctx ends, and then drains. It retries an unreachable server forever. It fails if the server refuses
@@ -72,7 +73,8 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 
 // aheadOfClients is the service's reconnect delay. It starts short, because a client that reconnects first waits out the server's auth timeout.
 func aheadOfClients(round int) time.Duration {
-	return min(time.Duration(round)*20*time.Millisecond, retryWait)
+	const step = 20 * time.Millisecond
+	return min(time.Duration(round)*step, longestPause) + rand.N(step)
 }
 
 const provisionHint = "the server must run with the settings that cotalctl callout provision made for these keys"
@@ -102,15 +104,13 @@ func explained(servers string, err error) error {
 
 // reconnectForever returns the options for a connection that reconnects forever.
 func reconnectForever(name string, log *slog.Logger) []nats.Option {
-	return []nats.Option{
-		nats.Name(name), nats.PingInterval(pingInterval), nats.MaxPingsOutstanding(missedPings), nats.NoCallbacksAfterClientClose(),
-		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait), nats.ReconnectJitter(retryWait/2, retryWait/2),
-		nats.ReconnectBufSize(-1), // no buffering: a buffered answer would be logged as admitted but arrive too late
+	return lasting.Options(
+		nats.Name(name), nats.NoCallbacksAfterClientClose(),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { log.Warn("disconnected", "error", err) }),
 		nats.ReconnectHandler(func(conn *nats.Conn) {
-			_ = conn.FlushTimeout(pingInterval) // wait until the server has the subscription again; a failure is logged as a disconnect
+			_ = conn.FlushTimeout(flushWait) // wait until the server has the subscription again; a failure is logged as a disconnect
 			log.Info("reconnected", "url", connect.Redacted(conn.ConnectedUrl()))
 		}),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { log.Error("connection error", "error", err) }),
-	}
+	)
 }

@@ -112,5 +112,5 @@ func (b *beacon) show(ctx context.Context, name string) {
 	b.conn = next
 	b.beaten = time.Time{}
 	b.beat()
-	_ = next.FlushTimeout(pingInterval) // an instance that has never beaten is not taken for frozen
+	_ = next.FlushTimeout(flushWait) // an instance that has never beaten is not taken for frozen
 }

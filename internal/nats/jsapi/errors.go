@@ -3,6 +3,8 @@ package jsapi
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -22,15 +24,21 @@ const (
 	CodeNoMessage       = 10037
 	CodeNotForAccount   = 10039
 	CodeNoStorage       = 10047
+	CodeMessageTooLarge = 10054
 	CodeNoStream        = 10059
+	CodeOtherStream     = 10060
 	CodeWrongSequence   = 10071
 	CodeNoCluster       = 10074
 	CodeStoreFailed     = 10077
+	CodeHeaderTooLarge  = 10097
+	CodeSealed          = 10109
 	CodeStreamOffline   = 10118
 	CodeConsumerOffline = 10119
 	CodeConsumerExists  = 10148
+	CodeIDInFlight      = 10158 // a message with the same id is being replicated
 	CodeNotReady        = 10163 // the leader cannot compare sequences yet
 	CodeInFlight        = 10164 // another write with the same condition is being replicated
+	CodeTooManyRequests = 10167
 )
 
 // Error is a refusal by JetStream.
@@ -61,5 +69,24 @@ type unanswered struct{ error }
 
 func (e unanswered) Unwrap() error { return e.error }
 
-// Unanswered reports whether a failed request may still have taken effect, because one attempt got no answer. That can make a retry fail.
+// Unanswered reports whether a failed request may still have taken effect, because one attempt got no answer, or found an earlier one still
+// in flight. That can make a retry fail.
 func Unanswered(err error) bool { return errors.As(err, new(unanswered)) }
+
+// NotStored reports whether a failed [Client.Publish] has provably stored nothing: every attempt was answered, and the last with a refusal
+// that a leader gives before it replicates, or that all replicas give alike. Any other outcome is unknown, also one of a newer server.
+func NotStored(err error) bool {
+	if Unanswered(err) {
+		return false
+	}
+	switch code := CodeOf(err); code {
+	case CodeMessageTooLarge, CodeHeaderTooLarge, CodeOtherStream, CodeSealed, CodeWrongSequence, CodeTooManyRequests:
+		return true
+	case CodeStoreFailed: // a store that is closed or broken fails only on this server
+		return slices.ContainsFunc(limitsOfStreams, func(text string) bool { return strings.Contains(err.Error(), text) })
+	default:
+		return NoRoom(code)
+	}
+}
+
+var limitsOfStreams = []string{"maximum bytes", "maximum messages", "message too large"}

@@ -20,7 +20,7 @@ const firstPause, lastPause = time.Millisecond, 100 * time.Millisecond
 // No other package decides which errors are retried.
 func Transient(err error) bool {
 	switch CodeOf(err) {
-	case CodeUnavailable, CodeNotLeader, CodeStreamOffline, CodeConsumerOffline, CodeNotReady, CodeInFlight:
+	case CodeUnavailable, CodeNotLeader, CodeStreamOffline, CodeConsumerOffline, CodeNotReady, CodeInFlight, CodeIDInFlight:
 		return true
 	}
 	return errors.Is(err, nats.ErrNoResponders) || errors.Is(err, nats.ErrReconnectBufExceeded) || errors.Is(err, nats.ErrConnectionReconnecting)
@@ -59,7 +59,7 @@ func (c Client) Request(ctx context.Context, m *nats.Msg) ([]byte, error) {
 			return data, nil
 		}
 		nobody := errors.Is(err, nats.ErrNoResponders)
-		silent = silent || CodeOf(err) == 0 && !nobody
+		silent = silent || CodeOf(err) == 0 && !nobody || CodeOf(err) == CodeIDInFlight
 		again := Transient(err) && !(nobody && c.MayBeOff) || c.NewAccount && CodeOf(err) == CodeNotForAccount
 		if CodeOf(err) == CodeNoPeers {
 			unplaced = cmp.Or(unplaced, time.Now())

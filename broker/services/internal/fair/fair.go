@@ -14,12 +14,14 @@ import (
 )
 
 // A sender's cost is the time that the services spend on it. So its pace follows the machine, and falls when that is busy. It floods if its
-// recent cost is above leastFlood, and floodRatio times the median of the others. That leaves it a burst, and then a tenth of the time.
+// recent cost is above leastFlood, and floodRatio times the median of the others. That leaves it a burst, and then at least a tenth of the
+// time. It pauses only for what others send: each of their messages earns them a turn, in which its answer or next step passes too.
 const (
 	leastFlood, floodRatio = float64(1500 * time.Millisecond), 4
 	costHalfLife           = 10 * time.Second
 	highestCost            = time.Second // of one step; a longer one has waited for the broker
 	activeTime             = time.Minute // for so long after its last message, a sender counts among the others
+	turn                   = 250 * time.Millisecond
 	boundLife              = 10 * time.Second
 )
 
@@ -60,14 +62,21 @@ type Shares struct {
 	bound  int64
 	asked  time.Time
 
-	mu     sync.Mutex
-	costs  map[string]Meter // by principal
-	pruned time.Time
+	mu      sync.Mutex
+	senders map[string]*sender // by principal
+	charges int64              // of all senders
+	pruned  time.Time
+}
+
+type sender struct {
+	cost    Meter
+	settled int64     // the part of Shares.charges that is its own, or that it has yielded to
+	yields  time.Time // until when others have their turn
 }
 
 // New returns the shares of one copy of the services. ask asks the plane for the bound.
 func New(ask func(context.Context) (int64, error)) *Shares {
-	return &Shares{ask: ask, costs: map[string]Meter{}}
+	return &Shares{ask: ask, senders: map[string]*sender{}}
 }
 
 // Bound returns the bytes that senders share in each stream, or 0 if the space has no shares. While the plane is down, its last answer holds.
@@ -95,28 +104,54 @@ func (s *Shares) Pass(ctx context.Context, name string, who ep.Caller, want ep.W
 }
 
 // Charge adds to the cost of a sender.
-func (s *Shares) Charge(sender string, cost time.Duration, now time.Time) {
+func (s *Shares) Charge(name string, cost time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.costs[sender] = s.costs[sender].Plus(float64(min(cost, highestCost)), now, costHalfLife)
+	own := s.senders[name]
+	if own == nil {
+		own = &sender{settled: s.charges}
+		s.senders[name] = own
+	}
+	own.cost = own.cost.Plus(float64(min(cost, highestCost)), now, costHalfLife)
+	own.settled++
+	s.charges++
 	if now.Sub(s.pruned) > activeTime {
 		s.pruned = now
-		maps.DeleteFunc(s.costs, func(_ string, m Meter) bool { return now.Sub(m.at) > activeTime })
+		maps.DeleteFunc(s.senders, func(_ string, each *sender) bool { return now.Sub(each.cost.at) > activeTime })
 	}
 }
 
-// Pace returns how long a sender must wait for its cost to fade. A sender that is alone never waits.
-func (s *Shares) Pace(sender string, now time.Time) time.Duration {
+// Pace returns how long a sender must wait: until its cost has faded, or the others have had their turns.
+func (s *Shares) Pace(name string, now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	own := s.costs[sender].At(now, costHalfLife)
-	if own < leastFlood {
+	own := s.senders[name]
+	if own == nil {
+		return 0
+	}
+	earned := time.Duration(s.charges-own.settled) * turn
+	own.settled = s.charges
+	owed := min(max(own.yields.Sub(now), 0)+earned, LongestPause)
+	if owed == 0 {
+		return 0
+	}
+	fades := s.excess(own, now)
+	if fades > 0 {
+		own.yields = now.Add(owed)
+	}
+	return min(fades, owed)
+}
+
+// excess returns how long the cost of a sender takes to fade below that of a flood.
+func (s *Shares) excess(own *sender, now time.Time) time.Duration {
+	cost := own.cost.At(now, costHalfLife)
+	if cost < leastFlood {
 		return 0
 	}
 	var others []float64
-	for name, m := range s.costs {
-		if name != sender && now.Sub(m.at) <= activeTime {
-			others = append(others, m.At(now, costHalfLife))
+	for _, other := range s.senders {
+		if other != own && now.Sub(other.cost.at) <= activeTime {
+			others = append(others, other.cost.At(now, costHalfLife))
 		}
 	}
 	if len(others) == 0 {
@@ -124,6 +159,5 @@ func (s *Shares) Pace(sender string, now time.Time) time.Duration {
 	}
 	slices.Sort(others)
 	limit := max(leastFlood, floodRatio*others[(len(others)-1)/2])
-	pause := time.Duration(math.Log2(max(own/limit, 1)) * float64(costHalfLife))
-	return min(pause, LongestPause)
+	return time.Duration(math.Log2(max(cost/limit, 1)) * float64(costHalfLife))
 }

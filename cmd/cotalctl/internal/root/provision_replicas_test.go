@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// TestClusterReplicas raises a space from one replica to three, as the doctor advises. Everything but an agent's durable on DM must be
-// current when the command ends, and lowering is refused. TestReplicas in internal/core/provision is the quick version.
+// TestClusterReplicas raises a space from one replica to three, as the doctor advises. Everything must be current when the command ends,
+// and lowering is refused. TestReplicas in internal/core/provision is the quick version.
 func TestClusterReplicas(t *testing.T) {
 	t.Parallel()
 	dir, d := rig.Provisioned(t, "first")
@@ -41,11 +41,7 @@ func TestClusterReplicas(t *testing.T) {
 			natstest.WantCurrent(t, "stream "+s.Config.Name, s.Cluster)
 			for c := range js.ConsumersInfo(s.Config.Name) {
 				consumers++
-				if !strings.HasPrefix(c.Name, "dm_") {
-					natstest.WantCurrent(t, "consumer "+s.Config.Name+"/"+c.Name, c.Cluster)
-				} else if n := len(c.Cluster.Replicas) + 1; n != 1 {
-					t.Errorf("consumer %s is on %d servers, want 1", c.Name, n)
-				}
+				natstest.WantCurrent(t, "consumer "+s.Config.Name+"/"+c.Name, c.Cluster)
 			}
 		}
 	}

@@ -139,6 +139,11 @@ func (p *userPlan) removeUnlisted() {
 			p.LockedOut = append(p.LockedOut, u.Name)
 		}
 	}
+	for _, name := range sorted.Keys(p.Roster.Users) {
+		if p.Roster.Users[name].Removed && !listed[name] {
+			p.Roster.End(name)
+		}
+	}
 	byAlias := map[string]*keydir.Member{}
 	for _, m := range sorted.Values(gone) {
 		byAlias[cmp.Or(m.Newest().Alias, m.Newest().Name)] = m
@@ -173,6 +178,9 @@ func (p *userPlan) needsCredential(u contract.User) bool {
 		if reason = "--renew"; m.Revoked {
 			reason += ", although it was revoked by hand"
 		}
+	} else if m.Removed {
+		p.say(apply.Look, apply.Note, u.Name, "removed before the restore; no credential is issued until you pass the name to --renew")
+		return false
 	} else if m.Revoked {
 		p.say(apply.Look, apply.Note, u.Name, "revoked by hand; no credential is issued until you pass the name to --renew")
 		return false

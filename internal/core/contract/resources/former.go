@@ -50,6 +50,20 @@ func (s *Space) Former(account string, held func(stream string) Config) bool {
 	return slices.ContainsFunc(s.streamsIn[account], func(st Stream) bool { return IsFormer(s.c.Resources[st.ID], held(st.Name)) })
 }
 
+// InheritsReplicas reports whether a consumer is a durable of a lifecycle that declares no replicas. An earlier contract may have.
+func (s *Space) InheritsReplicas(c Consumer) bool {
+	if s.c == nil || s.StatesReplicas(&c) {
+		return false
+	}
+	isIt := func(own contract.LifecycleDurable) bool { return own.Consumer == c.ID }
+	for _, l := range s.c.Lifecycles {
+		if slices.ContainsFunc(l.Durables, isIt) {
+			return true
+		}
+	}
+	return false
+}
+
 // StatesReplicas reports whether a consumer declares its number of replicas. See also [Space.Former].
 func (s *Space) StatesReplicas(c *Consumer) bool {
 	return s.c != nil && s.c.Consumers[c.ID] != nil && s.c.Consumers[c.ID].Replicas > 0

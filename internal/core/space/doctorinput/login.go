@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/nats-io/nats.go"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
@@ -85,10 +87,16 @@ func (l Login) Running(ctx context.Context) (connect.Servers, error) {
 	return servers, nil
 }
 
+// options are those of a connection that may serve many rounds of --watch.
+func options(servers connect.Servers, login ...nats.Option) []nats.Option {
+	own := []nats.Option{nats.Name(ClientName), nats.DontRandomize(), connect.Quiet(), lasting.UntilRefused}
+	return lasting.Options(servers.Within(slices.Concat(login, own)...)...)
+}
+
 // Dial connects as the doctor. ct is needed only for the directory's credential.
 func (l Login) Dial(ctx context.Context, ct *contract.Contract) (*nats.Conn, error) {
 	if l.Creds == "" && !l.OfDirectory() {
-		nc, err := connect.To(ctx, l.Servers.URLs, l.Servers.Within(nats.Name(ClientName), nats.DontRandomize(), connect.Quiet(), connect.AllowedInbox)...)
+		nc, err := connect.To(ctx, l.Servers.URLs, options(l.Servers, connect.AllowedInbox)...)
 		if err != nil && l.Anonymous && natserr.Is(err, nats.ErrAuthorization) {
 			return nil, exit.Failed(fmt.Errorf("no system credential: %w", ErrNeedsLogin), hintLogin)
 		}
@@ -111,7 +119,7 @@ func (l Login) Dial(ctx context.Context, ct *contract.Contract) (*nats.Conn, err
 	if err != nil {
 		return nil, err
 	}
-	nc, err := connect.To(ctx, servers.URLs, servers.Within(append(user, nats.Name(ClientName), nats.DontRandomize(), connect.Quiet())...)...)
+	nc, err := connect.To(ctx, servers.URLs, options(servers, user...)...)
 	if err == nil {
 		return nc, nil
 	}

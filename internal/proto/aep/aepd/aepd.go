@@ -31,6 +31,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/live"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -201,5 +202,5 @@ func (i *Instance) healthy() bool {
 
 // Probes serves /metrics, /healthz and /readyz.
 func (i *Instance) Probes() http.Handler {
-	return daemon.Probes(daemon.WithRuntime(i.metrics.registry), i.healthy, i.Ready)
+	return daemon.Probes(daemon.WithRuntime(i.metrics.registry), i.healthy, i.Ready, lasting.Silent)
 }

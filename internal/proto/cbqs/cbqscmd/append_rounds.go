@@ -157,7 +157,7 @@ func (w *cbqsAppender) failure(outcomes []cbqsOutcome) error {
 	case slices.ContainsFunc(outcomes, cbqsOutcome.unknown):
 		hint := "check with cotalctl cbqs consume, or send them again if your consumers drop duplicates"
 		if errors.Is(cause, cbqs.Internal) {
-			hint = "the broker failed, as when its store is full: ask the provider; then " + hint
+			hint = "the broker has failed: ask the provider, whose log has the cause; then " + hint
 		}
 		return exit.Failed(fmt.Errorf("record %d: %v; it is unknown whether the records marked ? are stored; %s", first, cause, rest), hint)
 	case len(outcomes) > 0:

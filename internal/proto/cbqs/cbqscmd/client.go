@@ -117,7 +117,7 @@ func cbqsClientError(err error) error {
 	case err == nil || errors.As(err, &coded):
 		return err
 	case errors.Is(err, cbqs.Internal):
-		return exit.Failed(err, "the broker failed, as when its disk is full: ask the provider")
+		return exit.Failed(err, "the broker has failed: ask the provider, whose log has the cause")
 	case errors.As(err, &refusal):
 		return exit.Refused(err, cbqsRefusalHint(refusal))
 	case errors.Is(err, client.ErrProtocol):

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 // Status is the body of /statusz, in the envelope of CIP-42.
@@ -36,7 +37,7 @@ func (i *Instance) newProbes() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(prometheus.CollectorFunc(i.collect))
 	mux := http.NewServeMux()
-	mux.Handle("/", daemon.Probes(daemon.WithRuntime(registry), i.alive, func() bool { return i.Ready() == nil }))
+	mux.Handle("/", daemon.Probes(daemon.WithRuntime(registry), i.alive, func() bool { return i.Ready() == nil }, lasting.Silent))
 	began, boot := time.Now(), 1+rand.Uint64N(1<<53-1) // boot is never 0, and JavaScript can represent it exactly
 	mux.HandleFunc("GET /statusz", func(w http.ResponseWriter, _ *http.Request) {
 		status := i.status()
@@ -94,6 +95,9 @@ func (i *Instance) status() Status {
 		if c.holds {
 			s.Status, s.Detail.Reasons = c.status, append(s.Detail.Reasons, c.reason)
 		}
+	}
+	if s.Status == "unhealthy" {
+		s.Detail.Reasons = append(s.Detail.Reasons, lasting.Silent()...)
 	}
 	return s
 }

@@ -15,10 +15,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 const pluginProfile = "plugin"
+
+// buffering keeps the answers to holders over a reconnect. A late write does no harm, because it names the sequence that it expects.
+var buffering = nats.ReconnectBufSize(nats.DefaultReconnectBufSize)
 
 // Servers describes how an instance connects to the NATS servers of its space.
 type Servers struct {
@@ -34,7 +38,7 @@ type Servers struct {
 // FromDir mints each credential from a space directory, and a new one at each reconnect.
 func FromDir(r *space.Resident) Servers {
 	return Servers{Space: r.Name, Native: true, Check: r.CheckStorage, Dial: func(ctx context.Context, account string) (*nats.Conn, error) {
-		return r.Dial(ctx, space.Duty{Profile: pluginProfile, Account: account})
+		return r.Dial(ctx, space.Duty{Profile: pluginProfile, Account: account}, buffering)
 	}}
 }
 
@@ -104,9 +108,8 @@ func (f Files) dial(ctx context.Context, file string) (*nats.Conn, error) {
 		}
 	}
 	options := slices.Concat([]nats.Option{connect.Rereading(file), nats.CustomInboxPrefix(first.InboxPrefix), nats.Name("cotalctl cbqs"),
-		connect.Quiet(), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait),
-		nats.ReconnectHandler(closeIfRekeyed)}, f.Options)
-	conn, err := connect.To(ctx, f.Server, options...)
+		connect.Quiet(), buffering, nats.ReconnectHandler(closeIfRekeyed)}, f.Options)
+	conn, err := connect.To(ctx, f.Server, lasting.Options(options...)...)
 	if err != nil {
 		return nil, connect.Explained("server "+connect.Redacted(f.Server)+" with "+file, err)
 	}

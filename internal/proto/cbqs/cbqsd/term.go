@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -167,6 +168,7 @@ func (i *Instance) dial(t *term, account string) (*nats.Conn, error) {
 		return nil, err
 	}
 	conn.SetClosedHandler(func(*nats.Conn) { t.end(nats.ErrConnectionClosed) })
+	conn.SetDisconnectErrHandler(lasting.WarnOfSilence(i.log.With("connection", account)))
 	t.onEnd(conn.Close)
 	return conn, nil
 }

@@ -25,6 +25,7 @@ type agentOrder struct {
 	Mentions  []string    `json:"mentions"`
 	ReplyTo   string      `json:"replyTo"`
 	ContextID string      `json:"contextId"`
+	Resend    string      `json:"resend"`
 
 	Status   wire.PresenceStatus `json:"status"`
 	Activity string              `json:"activity"`
@@ -101,7 +102,7 @@ func (r *agentRun) carryOut(o agentOrder, done *agentEvent) (err error) {
 		return ep.Refuse(ep.BadRequest, "a message needs text or parts")
 	}
 	done.ID, err = r.post(draft{channel: o.Channel, peer: strings.TrimPrefix(o.To, "@"), role: o.ToService, text: o.Text, mentions: o.Mentions,
-		options: []cotal.SendOption{cotal.Parts(o.Parts...), cotal.ReplyTo(o.ReplyTo), cotal.InContext(o.ContextID)}})
+		resend: o.Resend, options: []cotal.SendOption{cotal.Parts(o.Parts...), cotal.ReplyTo(o.ReplyTo), cotal.InContext(o.ContextID)}})
 	return err
 }
 

@@ -48,7 +48,8 @@ func (f clientFlags) connect(a *app.App, more ...cotal.Option) (*cotal.Conn, err
 	if err != nil {
 		return nil, err
 	}
-	conn, err := f.connectWith(a, text, more...)
+	warn := func(err error) { fmt.Fprintln(a.Stderr, "cotalctl: warning:", err) }
+	conn, err := f.connectWith(a, text, append([]cotal.Option{warnOfPause(warn)}, more...)...)
 	return conn, clientError(err)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -82,7 +83,7 @@ func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use
 	var self ep.Caller // set once use has been ready
 	var ended error    // why the last file was refused
 	var last []byte    // that file
-	options = append([]cotal.Option{cotal.Patient(), warnOfOutage(warn)}, options...)
+	options = append([]cotal.Option{cotal.Patient(), warnOfOutage(warn), warnOfPause(warn)}, options...)
 	for pause, warned := retry.NewBackoff(100*time.Millisecond, 2*time.Second), ""; ; {
 		text, err := f.read()
 		if ended != nil && (err != nil || bytes.Equal(text, last) && !isSecret(text)) {
@@ -121,10 +122,23 @@ func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use
 	}
 }
 
-// warnOfOutage warns when the broker has been away for longer than a renewal takes, at most once a minute.
+func warnOfPause(warn func(error)) cotal.Option {
+	return cotal.Slowed(func() {
+		warn(ep.Refuse(ep.ResourceExhausted, "the space slows this sender while others send; its messages are delayed, and none is dropped for that"))
+	})
+}
+
+// warnOfOutage warns when a server is left for its silence, or the broker has been away for longer than a renewal takes. It does so at most
+// once a minute.
 func warnOfOutage(warn func(error)) cotal.Option {
 	var warned atomic.Int64
-	return cotal.NATS(nats.DisconnectErrHandler(func(nc *nats.Conn, _ error) {
+	return cotal.NATS(nats.DisconnectErrHandler(func(nc *nats.Conn, cause error) {
+		if silence, ok := errors.AsType[*lasting.SilentError](cause); ok {
+			if now := time.Now().Unix(); now-warned.Swap(now) > 60 {
+				warn(ep.Refuse(ep.Unavailable, "%v; connecting again", silence))
+			}
+			return
+		}
 		reconnects := nc.Stats().Reconnects
 		time.AfterFunc(reconnectGrace, func() {
 			now := time.Now().Unix()

@@ -43,6 +43,7 @@ type (
 		To       string   `json:"to" jsonschema:"#channel, @peer, or %role for any one holder of a role."`
 		Text     string   `json:"text"`
 		ReplyTo  string   `json:"reply_to,omitempty" jsonschema:"The id of the message that this one answers."`
+		Resend   string   `json:"resend,omitempty" jsonschema:"Only if an error has asked for it."`
 		Mentions []string `json:"mentions,omitempty" jsonschema:"Names of peers to wake."`
 	}
 	historyArgs struct {
@@ -217,8 +218,11 @@ func (s *mcpServer) send(c *toolCall, args sendArgs) (string, error) {
 	if args.Text == "" || args.To == "" || !strings.ContainsAny(args.To[:1], "#@%") {
 		return "", errors.New("a message needs a text, and to must be #channel, @peer or %role")
 	}
-	id, err := (&SayCmd{clientFlags: s.agent.clientFlags, To: args.To, Mention: args.Mentions, ReplyTo: args.ReplyTo}).post(c.App, c.conn, args.Text)
-	if err != nil {
+	say := &SayCmd{clientFlags: s.agent.clientFlags, To: args.To, Mention: args.Mentions, ReplyTo: args.ReplyTo, Resend: args.Resend}
+	id, err := say.post(c.App, c.conn, args.Text)
+	if mayResend(id, err) {
+		return "", fmt.Errorf("%w; to be sure, send it again at once with resend set to %s", err, id)
+	} else if err != nil {
 		return "", err
 	}
 	s.inbox.noteReply(args.ReplyTo)

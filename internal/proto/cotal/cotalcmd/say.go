@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 type SayCmd struct {
@@ -23,6 +24,7 @@ type SayCmd struct {
 
 	Mention []string `help:"Name of a peer to wake; repeatable." placeholder:"NAME"`
 	ReplyTo string   `help:"Id of the message that this one answers." placeholder:"ID"`
+	Resend  string   `help:"Id of an attempt whose outcome is unknown. The message is then stored only once." placeholder:"ID"`
 }
 
 func (SayCmd) Help() string {
@@ -59,7 +61,17 @@ func (c *SayCmd) Run(a *app.App) error {
 			ID     string `json:"id"`
 		}{"cotalctl/say/v1", id})
 	}
-	return clientError(err)
+	failure := clientError(err)
+	if coded, ok := errors.AsType[*exit.Error](failure); ok && mayResend(id, err) {
+		coded.Hint = "it may be stored; to be sure, run this again within two minutes with --resend " + id
+	}
+	return failure
+}
+
+// mayResend reports whether a failed message may be stored under its id.
+func mayResend(id string, err error) bool {
+	failure, ok := errors.AsType[*cotal.Error](err)
+	return ok && id != "" && failure.Outcome == ep.Unknown
 }
 
 func (c *SayCmd) post(a *app.App, conn *cotal.Conn, text string) (id string, err error) {
@@ -68,6 +80,7 @@ func (c *SayCmd) post(a *app.App, conn *cotal.Conn, text string) (id string, err
 		return "", err
 	}
 	d.text, d.mentions = text, c.Mention
+	d.resend = c.Resend
 	d.options = []cotal.SendOption{cotal.ReplyTo(c.ReplyTo)}
 	id, warnings, err := (&peers{app: a, flags: c.clientFlags, conn: conn}).post(d)
 	for _, warning := range warnings {

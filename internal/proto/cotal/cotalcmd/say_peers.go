@@ -2,6 +2,7 @@ package cotalcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,6 +42,7 @@ type draft struct {
 	channel, peer, role string
 	text                string
 	mentions            []string
+	resend              string // the id of an attempt whose outcome is unknown
 	options             []cotal.SendOption
 }
 
@@ -52,12 +54,15 @@ func (p *peers) post(d draft) (id string, warnings []*ep.Error, err error) {
 		to = cotal.Role(d.role)
 	} else if d.peer != "" {
 		if to, note, err = p.find(d.peer); err != nil {
-			return "", nil, err
+			if failure, ok := errors.AsType[*cotal.Error](err); ok && d.resend != "" {
+				failure.Outcome = ep.Unknown
+			}
+			return d.resend, nil, err
 		}
 	}
 	ctx, cancel := p.flags.bounded(p.app)
 	defer cancel()
-	if id, err = p.conn.Post(ctx, to, d.text, append(d.options, cotal.Mention(d.mentions...))...); err != nil {
+	if id, err = p.conn.Post(ctx, to, d.text, append(d.options, cotal.Mention(d.mentions...), cotal.Resend(d.resend))...); err != nil {
 		return id, nil, err
 	}
 	if note != "" && note != p.noted {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 type metrics struct {
@@ -42,7 +43,7 @@ func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz. The process is healthy while it runs: it exits if it needs a restart.
 func (p *Process) Endpoints() http.Handler {
-	return daemon.Probes(p.metrics.registry, func() bool { return true }, p.Ready)
+	return daemon.Probes(p.metrics.registry, func() bool { return true }, p.Ready, lasting.Silent)
 }
 
 func (p *Process) observe(o evictor.Outcome) {

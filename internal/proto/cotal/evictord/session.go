@@ -16,13 +16,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
 const (
-	pingJSZ      = "$SYS.REQ.SERVER.PING.JSZ"
-	retryWait    = 250 * time.Millisecond
-	pingInterval = 5 * time.Second
+	pingJSZ   = "$SYS.REQ.SERVER.PING.JSZ"
+	retryWait = 250 * time.Millisecond
 )
 
 // session is the evictor running with one set of credentials. A new credential has a new inbox, so it needs a new connection.
@@ -143,18 +143,17 @@ func (p *Process) options(c credential, closed chan<- error) []nats.Option {
 	if c.path == "" {
 		name += space.SelfRenewing
 	}
-	return append([]nats.Option{
-		nats.UserCredentialBytes(c.text), connect.AllowedInbox, nats.Name(name), nats.PingInterval(pingInterval),
-		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait), nats.NoCallbacksAfterClientClose(),
-		nats.SyncQueueLen(1024),   // enough for one answer from each server; the default allocates 512 KiB per request
-		nats.ReconnectBufSize(-1), // a buffered verdict would arrive out of date
+	own := []nats.Option{
+		nats.UserCredentialBytes(c.text), connect.AllowedInbox, nats.Name(name), nats.NoCallbacksAfterClientClose(),
+		nats.SyncQueueLen(1024), // enough for one answer from each server; the default allocates 512 KiB per request
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { log.Warn("disconnected", "error", err) }),
 		nats.ReconnectHandler(func(nc *nats.Conn) { log.Info("reconnected", "url", connect.Redacted(nc.ConnectedUrl())) }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			p.warn("connection error", "profile", c.profile, "error", err)
 		}),
 		nats.ClosedHandler(func(nc *nats.Conn) { closed <- errors.Join(nats.ErrConnectionClosed, nc.LastError()) }),
-	}, p.config.Options...)
+	}
+	return lasting.Options(append(own, p.config.Options...)...)
 }
 
 func (s *session) connected() bool {

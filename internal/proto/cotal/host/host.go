@@ -22,9 +22,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -73,8 +73,8 @@ func New(p Parts) (*Host, error) {
 	if errors.Is(err, keydir.ErrNotMade) {
 		err = space.NoDir(p.Plane.Space.Dir, keydir.ErrNotMade)
 	}
-	p.Plane.Pings, p.Plane.Recheck = (&connect.Pings{Every: time.Second}).Share, recheck
-	p.Plane.Space.Options = append(slices.Clip(p.Plane.Space.Options), p.Plane.Pings)
+	p.Plane.Recheck = recheck
+	p.Plane.Space.Options = append(slices.Clip(p.Plane.Space.Options), (&lasting.Pings{Every: time.Second}).Share)
 	p.renew = renewInterval
 	p.pool = &evictord.Pool{Log: p.Plane.Log.With("part", "evictor")}
 	return &Host{parts: p, log: p.Plane.Log, dir: dir, turns: make(chan struct{}, 2*runtime.GOMAXPROCS(0)), spaces: map[string]*entry{}}, err

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 // Status is the answer of /statusz.
@@ -66,7 +67,7 @@ func (h *Host) Endpoints() http.Handler {
 	registry.MustRegister(collector{h}, prometheus.NewCounterFunc(
 		prometheus.CounterOpts{Name: "cotalctl_spaces_log_dropped_total", Help: "Log lines that were lost."}, h.parts.Plane.Buffer.Dropped))
 	mux := http.NewServeMux()
-	mux.Handle("/", daemon.Probes(daemon.WithRuntime(registry), func() bool { return true }, h.ready.Load))
+	mux.Handle("/", daemon.Probes(daemon.WithRuntime(registry), func() bool { return true }, h.ready.Load, lasting.Silent))
 	mux.HandleFunc("GET /statusz", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(h.Status()) // fails only if the client has disconnected

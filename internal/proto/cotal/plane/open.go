@@ -16,13 +16,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-const (
-	authProfile  = "auth"
-	pingInterval = 5 * time.Second
-)
+const authProfile = "auth"
 
 // self is the principal of the plane's own connections.
 var self = wire.Principal{Owner: wire.OpenOwner, Actor: "auth"}
@@ -35,10 +33,11 @@ func (s *Server) openSpace(context.Context) (err error) {
 	return checkContract(s.space)
 }
 
-// dial connects with one of the plane's profiles. It disables the reconnect buffer: a write must not arrive after its caller has given up.
+// dial connects with one of the plane's profiles.
 func (s *Server) dial(ctx context.Context, d space.Duty, more ...nats.Option) (*nats.Conn, error) {
 	log := s.log.With("connection", d.Profile)
-	return s.space.Dial(ctx, d, append([]nats.Option{nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval), s.config.Pings,
+	return s.space.Dial(ctx, d, append([]nats.Option{
+		nats.DisconnectErrHandler(lasting.WarnOfSilence(log)),
 		nats.ReconnectHandler(func(*nats.Conn) { log.Info("reconnected") }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			if !errors.Is(err, nats.ErrAuthExpired) { // the reconnect renews an expired credential
@@ -73,6 +72,7 @@ func (s *Server) openPlane(ctx context.Context) error {
 	if err := s.withRoom(ctx, func() error { return s.takeClaim(ctx, oracle) }); err != nil {
 		return err
 	}
+	s.evictor = oracle
 	s.drainer = s.newDrainer(oracle)
 	s.plane, err = cotal.Open(ctx, cotal.Config{Space: s.space.Name, Claim: s.claim, Evictor: oracle, RevokeKeys: s.revokeKeys,
 		Provisioner: provisioner{durables{s, space.Principal}}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy, Drain: s.drainer.Retire,

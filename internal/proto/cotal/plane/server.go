@@ -15,11 +15,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
+	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/services/drain"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
@@ -59,7 +59,6 @@ type Config struct {
 	FetchedTTL   time.Duration // the lifetime of a file that a secret fetches; the profile's if 0
 
 	// For a process with many planes:
-	Pings   nats.Option   // overrides the ping interval of reconnecting connections
 	Recheck time.Duration // how often to check the claim (default 1 s) and, while idle, the ledger's bucket (default 2 s)
 
 	Commands  wire.Registry // the commands that handles may grant
@@ -73,6 +72,7 @@ type Server struct {
 	space   *space.Resident
 	claim   *claim.Claim
 	plane   *cotal.Plane
+	evictor *evictor.Client
 	drainer *drain.Drainer
 	room    *room.Keeper
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/hmac"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -12,6 +13,9 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/lease"
 	"github.com/cotalctl/cotalctl/broker/services/records"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/compile"
@@ -70,6 +74,8 @@ var dependants = sync.OnceValue(func() (principals []string) {
 // serveServices registers the routes of the services. admit authenticates each caller.
 func (s *Server) serveServices(mux *api.Mux, admit func(context.Context) error) {
 	api.JoinServices.Handle(mux, behind(admit, s.joinServices))
+	api.MayReplace.Handle(mux, behind(admit, s.mayReplace))
+	api.ReplaceServices.Handle(mux, behind(admit, s.replaceServices))
 	api.TakeoverServices.Handle(mux, behind(admit, s.takeoverServices))
 	api.LoginService.Handle(mux, behind(admit, s.loginService))
 	api.StoreFloors.Handle(mux, behind(admit, s.storeFloors))
@@ -163,6 +169,46 @@ func (s *Server) takeoverServices(ctx context.Context, seen ep.Incarnation) (don
 	return done, err
 }
 
+// mayReplace asks whether every server answers. A takeover revokes first and then waits for them all (§13.1), so it would end a working
+// copy that has only lost its server, and put none in its place.
+func (s *Server) mayReplace(ctx context.Context, _ api.Done) (done api.Done, err error) {
+	_, err = s.evictor.PrincipalLiveness(ctx, registration.Services.Dot())
+	if err == nil || errors.Is(err, evictor.ErrUnavailable) {
+		return done, err
+	}
+	return done, api.Errorf(api.FailedPrecondition, "start that server; if it is gone for good, cotalctl doctor prints the command that removes it",
+		"a takeover needs every server: %v", err)
+}
+
+func (s *Server) replaceServices(ctx context.Context, in api.Replacement) (done api.Done, err error) {
+	if in.Holder == "" {
+		return done, api.Errorf(api.BadRequest, "", "a replacement of the services must name the holder of the lease")
+	}
+	own := cotal.Params{"actor": self.Actor, "uid": newID(), "instance": newID(), "epoch": "1"} // the takeover evicts the manager's name
+	nc, err := s.dial(ctx, space.Duty{Profile: "supervisor", Account: s.accountOf(duty.InAuthority), Values: own})
+	if err != nil {
+		return done, err
+	}
+	defer nc.Close()
+	held := lease.Lease{Space: ep.Space(s.space.Name), Holder: in.Holder}
+	err = held.While(ctx, nc, func() error {
+		_, err := s.takeoverServices(ctx, in.Of)
+		return err
+	})
+	if errors.Is(err, lease.ErrLost) {
+		return done, api.Errorf(api.Conflict, "", "%v", err)
+	}
+	return done, err
+}
+
+// accountOf returns the account in which a service logs in.
+func (s *Server) accountOf(split string) string {
+	if len(s.space.Topology.Accounts) == 1 {
+		return s.space.Topology.Accounts[0]
+	}
+	return split
+}
+
 // servicesRoot returns the root credential behind the services' logins. It fails unless by is the current incarnation.
 func (s *Server) servicesRoot(ctx context.Context, by ep.Incarnation) (root cotal.Credential, err error) {
 	now, kept := s.config.Env.Now(), &s.services
@@ -203,11 +249,7 @@ func (s *Server) loginService(ctx context.Context, in api.ServiceLogin) (none ap
 			params[p.Name] = []any{}
 		}
 	}
-	account := in.Login.Account
-	if len(s.space.Topology.Accounts) == 1 {
-		account = s.space.Topology.Accounts[0]
-	}
-	return s.bearer(dutyName(profile.Name, account), actOf(root), params, s.config.Env.Now().Add(dutyLifetime))
+	return s.bearer(dutyName(profile.Name, s.accountOf(in.Login.Account)), actOf(root), params, s.config.Env.Now().Add(dutyLifetime))
 }
 
 // manage runs a takeover or retirement for the manager, with the operator's authority. The caller must be the services' current incarnation.

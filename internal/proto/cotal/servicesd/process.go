@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -57,6 +58,7 @@ type Process struct {
 	// own is an incarnation in which no other copy can work, so this copy may use it without a takeover.
 	own    *ep.Incarnation
 	proved bool
+	warned string // the last reason for not working
 }
 
 // ErrRestart is the cause with which to end [Process.Run] if another Process will take its place. The lease is then kept.
@@ -82,23 +84,34 @@ func (p *Process) Ready() bool { return p.state.Load() != starting }
 // Run waits for the lease and works until ctx ends, and then stops cleanly. It waits indefinitely for an unreachable plane or server. It
 // fails only if retrying cannot help.
 func (p *Process) Run(ctx context.Context) error {
-	for pause, logged := retry.NewBackoff(firstPause, lastPause), ""; ; {
+	for pause := retry.NewBackoff(firstPause, lastPause); ; {
 		err := p.serveTerm(ctx)
 		if p.state.Swap(starting) != starting {
 			pause.Reset()
-			logged = ""
+			p.warned = ""
 		}
 		if ctx.Err() != nil {
 			p.config.Log.Info("stopped")
 			return nil
 		} else if final := refusal(err); final != nil {
 			return final
-		} else if err.Error() != logged {
-			logged = err.Error()
-			p.config.Log.Warn("not working", "reason", logged)
 		}
+		p.warn(err)
 		_ = pause.Sleep(ctx) // if ctx has ended, the next term returns at once
 	}
+}
+
+// warn logs why this copy does not work, unless that has not changed.
+func (p *Process) warn(reason error) {
+	if reason.Error() == p.warned {
+		return
+	}
+	p.warned = reason.Error()
+	attrs := []any{"reason", p.warned}
+	if failure, ok := errors.AsType[*api.Error](reason); ok && failure.Hint != "" {
+		attrs = append(attrs, "hint", failure.Hint)
+	}
+	p.config.Log.Warn("not working", attrs...)
 }
 
 // refusal returns the fatal error for err, or nil if the process should retry.
@@ -120,6 +133,7 @@ func (p *Process) serveTerm(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.lease.Space = ep.Space(joined.Space)
 	t, err := p.beginTerm(ctx, joined)
 	if err != nil {
 		return err
@@ -129,8 +143,12 @@ func (p *Process) serveTerm(ctx context.Context) error {
 		return t.cause(err)
 	}
 	// Ask the plane again while holding the lease: any earlier copy then worked in the returned incarnation or in an older one.
-	if joined, err = p.join(ctx); err != nil {
+	err = p.lease.While(t.ctx, t.supervisor, func() (err error) {
+		joined, err = p.join(ctx)
 		return err
+	})
+	if err != nil {
+		return t.cause(err)
 	}
 	if joined.Incarnation != *p.own || joined.Incarnation != t.Incarnation || joined.Pending {
 		t.close()
@@ -144,7 +162,7 @@ func (p *Process) serveTerm(ctx context.Context) error {
 
 func (p *Process) join(ctx context.Context) (api.Services, error) {
 	joined, err := api.JoinServices.Call(ctx, p.config.Plane, api.Done{})
-	if p.lease.Space = ep.Space(joined.Space); joined.New {
+	if joined.New {
 		*p.own = joined.Incarnation
 	}
 	return joined, err
@@ -158,15 +176,52 @@ func (p *Process) awaitLease(t *term) error {
 		}
 	}
 	p.proved = true
-	released, err := p.lease.Take(t.ctx, t.supervisor, func(holder string) {
+	onWait := func(holder string) {
 		p.proved = false
 		p.state.Store(waiting)
 		p.config.Log.Info(waiting, "for", ep.Cut(holder, 64), "epoch", t.Epoch)
-	})
+	}
+	released, err := p.lease.TakeIf(t.ctx, t.supervisor, onWait, func() error { return p.mayReplace(t) })
 	if err == nil && released != (ep.Incarnation{}) {
 		*p.own = released
 	}
 	return err
+}
+
+// mayReplace fails if this copy would need a takeover that cannot finish now.
+func (p *Process) mayReplace(t *term) error {
+	if *p.own == t.Incarnation {
+		return nil
+	}
+	if p.config.TakingOver != nil {
+		p.config.TakingOver()
+	}
+	_, err := api.MayReplace.Call(t.ctx, p.config.Plane, api.Done{})
+	if isOlderPlane(err) {
+		return nil
+	}
+	return err
+}
+
+func isOlderPlane(err error) bool { return errors.Is(err, api.Status(http.StatusNotFound)) }
+
+// replace asks for one takeover until the plane has finished or refused it. A new one would begin at the start.
+func (p *Process) replace(ctx context.Context, of ep.Incarnation) error {
+	for pause := retry.NewBackoff(firstPause, lastPause); ; {
+		_, err := api.ReplaceServices.Call(ctx, p.config.Plane, api.Replacement{Of: of, Holder: p.lease.Holder})
+		if isOlderPlane(err) {
+			_, err = api.TakeoverServices.Call(ctx, p.config.Plane, of)
+			return err
+		}
+		failure, answered := errors.AsType[*api.Error](err)
+		refused := answered && failure.Status() < http.StatusInternalServerError
+		if err == nil || refused || ctx.Err() != nil {
+			return err
+		}
+		p.state.Store(starting)
+		p.warn(err)
+		_ = pause.Sleep(ctx) // if ctx has ended, the next call fails at once
+	}
 }
 
 // takeOver ends the epoch in seen, and begins a term in the next one.
@@ -175,7 +230,7 @@ func (p *Process) takeOver(ctx context.Context, seen api.Services) (*term, error
 	if p.config.TakingOver != nil {
 		p.config.TakingOver()
 	}
-	if _, err := api.TakeoverServices.Call(ctx, p.config.Plane, seen.Incarnation); err != nil {
+	if err := p.replace(ctx, seen.Incarnation); err != nil {
 		return nil, err
 	}
 	seen.Epoch++

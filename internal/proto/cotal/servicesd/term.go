@@ -15,14 +15,14 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 const (
-	loginWait    = 5 * time.Second // timeout for fetching a login token at a reconnect, and for connecting
-	redialWait   = 100 * time.Millisecond
-	pingInterval = 2 * time.Second // after two missed pings the client changes server, well before the lease expires
+	loginWait = 5 * time.Second        // timeout for fetching a login token at a reconnect, and for connecting
+	freshFor  = 100 * time.Millisecond // how long a login token is used without asking for another
 )
 
 // clientName begins the names of the connections, which end in their profile.
@@ -77,8 +77,8 @@ func (t *term) cause(err error) error { return cmp.Or(context.Cause(t.ctx), err)
 // dialOnce connects with a login token that is never renewed. The connection closes once the broker refuses the login token.
 func (c Config) dialOnce(b api.Bearer) (*nats.Conn, error) {
 	_, login := b.Login()
-	return connect.To(context.Background(), c.Server, slices.Concat(login, []nats.Option{nats.Name(clientName + "session"), nats.Timeout(loginWait),
-		nats.ReconnectBufSize(-1), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.Options)...)
+	own := []nats.Option{nats.Name(clientName + "session"), nats.Timeout(loginWait), connect.Quiet(), lasting.UntilRefused}
+	return connect.To(context.Background(), c.Server, lasting.Options(slices.Concat(login, own, c.Options)...)...)
 }
 
 // logins opens connections with the plane's login tokens.
@@ -97,8 +97,7 @@ func (l logins) bearer(ctx context.Context, login duty.Login) (api.Bearer, error
 	return bearer, err
 }
 
-// connect opens a connection that fetches a new login token at each reconnect. It disables the reconnect buffer: a write must not arrive after
-// its caller has given up.
+// connect opens a connection that fetches a new login token at each reconnect.
 func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, error) {
 	bearer, err := l.bearer(ctx, login)
 	if err != nil {
@@ -106,7 +105,7 @@ func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, erro
 	}
 	id, fetched, log := rand.Text(), time.Now(), l.Log.With("connection", login.Profile)
 	user := func() (string, string) { // nats.go never calls this concurrently
-		if time.Since(fetched) > redialWait {
+		if time.Since(fetched) > freshFor {
 			ctx, cancel := context.WithTimeout(context.Background(), loginWait)
 			defer cancel()
 			if fresh, err := l.bearer(ctx, login); err == nil { // otherwise keep the old login token, which another callout may still admit
@@ -117,14 +116,13 @@ func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, erro
 	}
 	options := slices.Concat([]nats.Option{nats.UserCredentialBytes([]byte(bearer.Sentinel)), nats.UserInfoHandler(user),
 		nats.CustomInboxPrefix("_INBOX_" + id), nats.Name(clientName + login.Profile), nats.Timeout(loginWait),
-		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
-		nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval),
+		nats.DisconnectErrHandler(lasting.WarnOfSilence(log)),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			if !errors.Is(err, nats.ErrAuthExpired) && !errors.Is(err, nats.ErrAuthorization) { // the next token fetch fixes or explains these
 				log.Error("connection error", "error", err)
 			}
 		})}, l.Options)
-	nc, err := connect.To(ctx, l.Server, options...)
+	nc, err := connect.To(ctx, l.Server, lasting.Options(options...)...)
 	if err != nil {
 		return nil, connect.Explained("server "+connect.Redacted(l.Server), err)
 	}

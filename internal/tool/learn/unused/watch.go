@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -62,9 +63,9 @@ const (
 func Start(ctx context.Context, s *input.Input, opts Options) (_ *Watcher, err error) {
 	w := &Watcher{opts: opts, msgs: make(chan *nats.Msg, backlog), closed: make(chan struct{}), taps: map[*nats.Subscription]*tap{},
 		partial: slices.Clone(s.Partial)}
-	w.nc, err = opts.Dial(nats.Name("cotalctl learn --unused "+uniqueToken()), nats.NoEcho(), nats.MaxReconnects(-1),
+	w.nc, err = opts.Dial(lasting.Options(nats.Name("cotalctl learn --unused "+uniqueToken()), nats.NoEcho(), lasting.UntilRefused,
 		nats.ClosedHandler(func(*nats.Conn) { close(w.closed) }),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { w.gap("the watcher got an error: " + err.Error()) }))
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { w.gap("the watcher got an error: " + err.Error()) }))...)
 	if err != nil {
 		return nil, err
 	}

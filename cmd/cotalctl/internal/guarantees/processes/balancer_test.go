@@ -4,18 +4,22 @@ package processes
 
 import (
 	"fmt"
-	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // balancer passes each new connection to one server. A connection stays with its server until either end closes it.
 type balancer struct {
-	url string
+	url   string
+	delay atomic.Int64                     // a time.Duration, for all that a server sends
+	cut   atomic.Pointer[natstest.Process] // nothing passes from or to it, not even the end of a connection
 
 	mu     sync.Mutex
 	target *natstest.Process
@@ -48,11 +52,36 @@ func (b *balancer) relay(conn net.Conn) {
 	if err != nil {
 		return
 	}
+	go b.pass(conn, upstream, target, &b.delay)
+	b.pass(upstream, conn, target, new(atomic.Int64))
+}
+
+// pass copies one direction until its source ends.
+func (b *balancer) pass(to, from net.Conn, target *natstest.Process, delay *atomic.Int64) {
+	type chunk struct {
+		data []byte
+		due  time.Time
+	}
+	chunks := make(chan chunk, 4096)
+	defer close(chunks)
 	go func() {
-		_, _ = io.Copy(upstream, conn) // either end may hang up
-		upstream.Close()
+		for c := range chunks {
+			time.Sleep(time.Until(c.due)) // this is the fault itself
+			_, _ = to.Write(c.data)       // the other direction notices the end
+		}
+		if b.cut.Load() != target {
+			to.Close()
+		}
 	}()
-	_, _ = io.Copy(conn, upstream)
+	for buffer := make([]byte, 32<<10); ; {
+		n, err := from.Read(buffer)
+		if err != nil {
+			return
+		}
+		if b.cut.Load() != target {
+			chunks <- chunk{slices.Clone(buffer[:n]), time.Now().Add(time.Duration(delay.Load()))}
+		}
+	}
 }
 
 func (b *balancer) assign() *natstest.Process {

@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // cluster is the stock servers of a space directory, with a shell in the folder above it.
@@ -30,6 +31,8 @@ type cluster struct {
 	accounts  map[string]*nats.Conn // a stock client with all permissions for each account, by its key
 	system    *nats.Conn            // may move the leader of JetStream
 	pids      []int                 // of the servers, and of cotalctl
+
+	needsEveryServer bool // for a takeover
 }
 
 func shellIn(t *testing.T, folder string) *rig.PlaneShell {
@@ -126,6 +129,17 @@ func (c *cluster) gatherLeaders() {
 			}
 		}
 		return missing
+	})
+}
+
+// removePeer does what nats server cluster peer-remove does.
+func (c *cluster) removePeer(name string) {
+	c.eventually(func(ctx context.Context) error {
+		reply, err := c.system.RequestWithContext(ctx, "$JS.API.SERVER.REMOVE", fmt.Appendf(nil, `{"peer":%q}`, name))
+		if err != nil {
+			return err
+		}
+		return jsapi.Refusal(reply.Data)
 	})
 }
 

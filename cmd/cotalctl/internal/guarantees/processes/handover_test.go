@@ -3,7 +3,6 @@
 package processes
 
 import (
-	"encoding/json"
 	"strings"
 	"syscall"
 	"testing"
@@ -35,31 +34,10 @@ func TestHandOverTimes(t *testing.T) {
 		if took-excused > want.within {
 			t.Errorf("%s: want at most %v without that wait", want.signal, want.within)
 		}
-		if got := countTakeovers(next.Output()); got != want.takeovers {
+		if got := strings.Count(next.Output(), `"msg":"taking over"`); got != want.takeovers {
 			t.Errorf("%s: got %d takeovers, want %d", want.signal, got, want.takeovers)
 		}
 		c.wantWorking(p)
 		p.working = next
 	}
-}
-
-// countTakeovers reads the log of a copy. It leaves out the repetition of a takeover that has outlasted the lease, as on a very busy
-// machine. That is the known gap of [slowTakeover]; count every line once it is closed.
-func countTakeovers(log string) (count int) {
-	const lease = 10 * time.Second
-	var last time.Time
-	for line := range strings.Lines(log) {
-		var entry struct {
-			Time time.Time
-			Msg  string
-		}
-		if json.Unmarshal([]byte(line), &entry) != nil || entry.Msg != "taking over" {
-			continue
-		}
-		if last.IsZero() || entry.Time.Sub(last) < lease {
-			count++
-		}
-		last = entry.Time
-	}
-	return count
 }

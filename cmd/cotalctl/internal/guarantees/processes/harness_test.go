@@ -4,13 +4,14 @@
 // within 45 s. The checks are in outage_test.go, their verdicts in traffic_test.go, and each path_*_test.go starts some of the processes.
 //
 // A verdict must not depend on which server a client or an election happens to pick. So each process reaches the first server through a
-// load balancer, and all leaders are moved there before a fault. A process that is given a list of servers is not tested.
+// load balancer, and all leaders are moved there before a fault.
 package processes
 
 import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ type process struct {
 	jobs     []*job
 	working  rig.ShellJob
 	another  func() rig.ShellJob // starts a further copy, and does not wait for it
+	output   func() string       // of a process that has no working copy
 }
 
 // job is one kind of work that needs a process.
@@ -38,6 +40,15 @@ type job struct {
 
 	answers map[string]error // by id
 }
+
+func (p *process) log() string {
+	if p.output != nil {
+		return p.output()
+	}
+	return p.working.Output()
+}
+
+func (p *process) silences() int { return strings.Count(p.log(), "has been silent") }
 
 var errNotExecuted = errors.New("not executed")
 
@@ -70,6 +81,7 @@ var deployments = []deployment{
 type setup struct {
 	servers     int
 	peerServer  int           // where the test's own Cotal client connects, counted from 0
+	standby     bool          // a second copy of the services waits on a server that is not lost
 	authTimeout time.Duration // how long an eviction waits for logins; the default if 0
 }
 
@@ -84,7 +96,10 @@ type scenario struct {
 type check struct {
 	name                string
 	fault               func(*cluster, []*process)
-	inARow              int // the successful requests that show that work has resumed
+	inARow              int           // the successful requests that show that work has resumed
+	wait                time.Duration // for one request; requestWait if 0
+	names               bool          // each process must name the first server as silent
+	keepsConnections    bool          // no process may take its server for silent
 	notApplicable, gaps guarantee.ByPath
 }
 
@@ -120,10 +135,21 @@ func (k check) run(c *cluster, paths []string) {
 			c.wantWorking(c.processes[path])
 		}
 	}
+	silences := map[*process]int{}
+	for _, p := range affected {
+		silences[p] = p.silences()
+	}
 	k.fault(c, affected)
 	violations := k.watch(c, affected)
 	for _, p := range affected {
 		found := append(violations[p.path], p.wrongEffects()...)
+		named := strings.Contains(p.log(), "server "+c.servers[0].Name()+" at ")
+		if k.names && !named {
+			found = append(found, "the process does not name the silent server")
+		}
+		if k.keepsConnections && p.silences() > silences[p] {
+			found = append(found, "the process leaves a server that answers")
+		}
 		c.T.Run(k.name+"/"+p.path, func(t *testing.T) {
 			judged := &guarantee.T{T: t}
 			if gap := k.gaps[p.path]; gap != "" {

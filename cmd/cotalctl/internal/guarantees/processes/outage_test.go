@@ -12,79 +12,97 @@ import (
 
 var scenarios = []scenario{
 	{"kill", setup{servers: 3}, []check{stalledReplicas, deadServer, takeoverInOutage}},
-	{"freeze", setup{servers: 3, peerServer: 1}, []check{silentServer}},
+	{"freeze", setup{servers: 3, peerServer: 1, standby: true}, []check{silentServer}},
+	{"relay", setup{servers: 3, peerServer: 1}, []check{cutLink, slowLink}},
 	{"crash", setup{servers: 1, authTimeout: 11 * time.Second}, []check{slowTakeover}}, // the lease of the services lasts 10 s
 }
 
 const (
 	noLease    = "takes no lease"
 	noEviction = "evicts no earlier copy"
+
+	// inARowAfterSilence makes it one in a million that a check passes while every second request of a queue group is lost.
+	inARowAfterSilence = 20
 )
 
-var stalledReplicas = check{
-	name:   "stalled replicas",
-	fault:  stallReplicas,
-	inARow: 3,
-	gaps:   guarantee.ByPath{onAgent: `take effect after the answer not executed: .*\(10158\)`},
-}
+var stalledReplicas = check{name: "stalled replicas", fault: stallReplicas, inARow: 3}
 
-var deadServer = check{
-	name:   "dead server",
-	fault:  loseServer((*natstest.Process).Kill),
-	inARow: 3,
-	gaps:   guarantee.ByPath{onAgent: `^direct messages do not resume`}, // their durable has one replica
-}
+var deadServer = check{name: "dead server", fault: loseServer((*natstest.Process).Kill), inARow: 3}
 
 // takeoverInOutage follows deadServer. It is what happens when a machine with a server and a process fails.
 var takeoverInOutage = check{
 	name:          "takeover in an outage",
-	fault:         crash,
+	fault:         crashInOutage,
 	inARow:        3,
 	notApplicable: guarantee.ByPath{onAgent: noLease, onEndpoint: noLease, onCallout: noLease, onAEP: noLease},
-	// The evictor needs every server to prove that the earlier copy is gone.
-	gaps: guarantee.ByPath{
-		onServices: `^(reads|actions) do not resume`,
-		onPlane:    `^(tokens|logins) do not resume`,
-		onHost:     `^(tokens|logins|reads|actions) do not resume`,
-	},
 }
 
-var silentServer = check{
-	name:   "silent server",
-	fault:  loseServer((*natstest.Process).Freeze),
-	inARow: 20, // if every second request is lost, the chance of that is one in a million
-	gaps: guarantee.ByPath{
-		onAgent:    staysConnected,
-		onEndpoint: staysConnected,
-		onCBQS:     staysConnected,
-		// These leave. But the other servers keep their routes to the silent one for at least a minute, and meanwhile send it a share of
-		// the requests for a queue group. The services need such requests to log in, so they may not get back at all.
-		onCallout:  `^logins resume only in part`,
-		onPlane:    `^logins (do not resume|resume only in part)`,
-		onServices: `^(reads|actions) (do not resume|resume only in part)`,
-		onHost:     `^(logins|reads|actions) (do not resume|resume only in part)`,
-	},
-}
+var silentServer = check{name: "silent server", fault: loseServer((*natstest.Process).Freeze), inARow: inARowAfterSilence, names: true}
+
+// slowLink waits longer for a request, because an action takes many round trips.
+var slowLink = check{name: "slow link", fault: delayLinks, inARow: 2, wait: resumeWithin, keepsConnections: true}
+
+var cutLink = check{name: "cut link", fault: cutLinks, inARow: inARowAfterSilence}
 
 var slowTakeover = check{
 	name:          "slow takeover",
 	fault:         crash,
 	inARow:        3,
 	notApplicable: guarantee.ByPath{onAgent: noLease, onEndpoint: noLease, onCallout: noLease, onAEP: noLease, onCBQS: noEviction},
-	gaps:          guarantee.ByPath{onServices: `^(reads|actions) do not resume`, onHost: `^(reads|actions) do not resume`},
 }
 
 // loseServer takes away the server that has the connections of the processes and all leaders.
 func loseServer(lose func(*natstest.Process)) func(*cluster, []*process) {
 	return func(c *cluster, processes []*process) {
 		c.gatherLeaders()
-		for _, p := range processes {
-			p.balancer.switchTo(c.servers[1])
-			if p.balancer.leftBehind() == 0 {
-				c.Fatalf("%s is not connected to the first server", p.path)
-			}
-		}
+		c.redirect(processes)
 		lose(c.servers[0])
+	}
+}
+
+// redirect sends new connections to the second server.
+func (c *cluster) redirect(processes []*process) {
+	for _, p := range processes {
+		p.balancer.switchTo(c.servers[1])
+		if p.balancer.leftBehind() == 0 {
+			c.Fatalf("%s is not connected to the first server", p.path)
+		}
+	}
+}
+
+func delayLinks(_ *cluster, processes []*process) {
+	for _, p := range processes {
+		p.balancer.delay.Store(int64(300 * time.Millisecond))
+	}
+}
+
+// cutLinks leaves the first server running, so it learns of the loss only from its own pings.
+func cutLinks(c *cluster, processes []*process) {
+	c.redirect(processes)
+	for _, p := range processes {
+		p.balancer.cut.Store(c.servers[0])
+	}
+}
+
+// crashInOutage removes the lost server if the processes are Cotal's, whose takeovers need every server (§13.1). It does so with the
+// doctor's command, and only after each process has named that server.
+func crashInOutage(c *cluster, processes []*process) {
+	crash(c, processes)
+	if !c.needsEveryServer {
+		return
+	}
+	lost := c.servers[0].Name()
+	for _, p := range processes {
+		if p.path != onServices { // they wait for the plane
+			c.Await(`\b`+lost+`\b`, p.working.Output)
+		}
+	}
+	doctor := c.Start("cotalctl doctor --server " + c.bystander)
+	c.Await(`cotalctl mint --repair servers.* server cluster peer-remove `+lost, doctor.Output)
+	c.removePeer(lost)
+	if p := c.processes[onPlane]; p != nil { // it has exited, and its supervisor tries again
+		_ = p.working.Wait()
+		p.working = p.another()
 	}
 }
 

@@ -33,19 +33,7 @@ func startAEP(t *testing.T, s setup) *cluster {
 		return askHTTP(ctx, http.MethodPost, "http://"+address+"/events", header, event)
 	}
 	live := followEvents(t, "http://"+address+"/stream", header)
-	var accepted []string
-	deliver := func(ctx context.Context, id string) error {
-		if err := emit(ctx, id); err != nil {
-			return err
-		}
-		accepted = append(accepted, id)
-		for _, each := range accepted { // a subscriber may get an event late, but must miss none
-			if _, err := awaitLine(ctx, live.String, each); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+	deliver := inFull(live.String, emit)
 	stored := c.messagesOf(aeptest.Name.Stream())
 	p.jobs = []*job{{name: "events", do: emit, effects: stored}, {name: "live events", do: deliver, effects: stored}}
 	return c

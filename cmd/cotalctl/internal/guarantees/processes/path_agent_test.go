@@ -10,32 +10,27 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
-	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 // startAgents runs agent and mcp side by side. Both are built on the Go client.
 func (c *cotalSpace) startAgents(ann *cotal.Conn) {
 	p := c.add(onAgent)
-	name := c.activateOnFirstServer()
+	const name = "bob"
+	c.Run("cotalctl principal activate " + name + " --channel team --channel out -o " + name + ".creds")
 	agent := c.LineAgent("--no-replay --creds " + name + ".creds --server " + p.balancer.url)
 	c.pids = append(c.pids, agent.Process.Pid)
+	p.output = agent.Output
 	deliver := func(to cotal.Destination) func(context.Context, string) error {
-		return func(ctx context.Context, id string) error {
-			if err := ann.Send(ctx, to, id); err != nil {
-				return withOutcome(err)
-			}
-			_, err := awaitLine(ctx, agent.Output, id)
-			return err
-		}
+		return inFull(agent.Output, func(ctx context.Context, id string) error { return withOutcome(ann.Send(ctx, to, id)) })
 	}
 	chat := c.messagesOf("CHAT_main")
 	p.jobs = []*job{
@@ -44,24 +39,6 @@ func (c *cotalSpace) startAgents(ann *cotal.Conn) {
 		{name: "deliveries", do: deliver(cotal.Channel("team")), effects: chat},
 		{name: "direct messages", do: deliver(cotal.Peer(name)), effects: c.messagesOf("DM_main")},
 	}
-}
-
-// activateOnFirstServer returns an agent whose durable for direct messages is on the first server. JetStream places it by chance.
-func (c *cotalSpace) activateOnFirstServer() string {
-	for n := range 50 {
-		name := fmt.Sprint("bob", n)
-		c.Run("cotalctl principal activate " + name + " --channel team --channel out -o " + name + ".creds")
-		isOwn := func(consumer *server.ConsumerInfo) bool { return strings.Contains(consumer.Name, "-"+name+"-") }
-		for _, account := range c.placement().AccountDetails {
-			for _, stream := range account.Streams {
-				if stream.Name == "DM_main" && slices.ContainsFunc(stream.Consumer, isOwn) {
-					return name
-				}
-			}
-		}
-	}
-	c.Fatal("no agent has its durable on the first server")
-	return ""
 }
 
 func postsOfAgent(agent rig.ShellJob, input io.Writer) func(context.Context, string) error {
@@ -78,6 +55,27 @@ func postsOfAgent(agent rig.ShellJob, input io.Writer) func(context.Context, str
 			return err
 		}
 		return withOutcome(answer.Error)
+	}
+}
+
+// inFull returns a job that sends, and then awaits all that was acknowledged so far. A receiver may get a message late, but must miss none.
+func inFull(received func() string, send func(context.Context, string) error) func(context.Context, string) error {
+	var accepted []string
+	return func(ctx context.Context, id string) error {
+		if err := send(ctx, id); err != nil {
+			return err
+		}
+		accepted = append(accepted, id)
+		for _, each := range accepted {
+			if _, err := awaitLine(ctx, received, each); err != nil {
+				return err
+			}
+			hasIt := func(line string) bool { return strings.Contains(line, each) }
+			if lines := slice.Filter(strings.Split(received(), "\n"), hasIt); len(lines) > 1 {
+				return fmt.Errorf("%s has arrived %d times", each, len(lines))
+			}
+		}
+		return nil
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
@@ -36,6 +37,7 @@ type cotalSpace struct {
 func newCotalSpace(t *testing.T, s setup) *cotalSpace {
 	space := testspace.New(t, testspace.Options{Name: "main", Contract: "cotal-v0.5", Servers: s.servers, Processes: true})
 	c := &cotalSpace{cluster: newCluster(t, space.Dir, space.Processes), exchange: freeAddress(t)}
+	c.needsEveryServer = true
 	c.peerURL = c.servers[s.peerServer].URL()
 	c.Exchange = "http://" + c.exchange
 	if s.authTimeout != 0 {
@@ -50,8 +52,12 @@ func startCotal(t *testing.T, s setup) *cluster {
 	c := newCotalSpace(t, s)
 	c.startPlane()
 	services := c.startServices()
+	if s.standby {
+		standby := c.spawn("services serve --server " + c.bystander)
+		c.Await(`"msg":"waiting"`, standby.Output)
+	}
 	endpoint := c.add(onEndpoint)
-	c.serve(commandEndpoint, "look", endpoint.balancer.url)
+	endpoint.output = c.serve(commandEndpoint, "look", endpoint.balancer.url).Output
 	c.serve(actionEndpoint, "--action build", c.bystander)
 	ann := c.peer("--channel team --call " + commandEndpoint + " --call " + actionEndpoint)
 	services.jobs = c.jobsOfServices(ann)
@@ -100,10 +106,11 @@ const recorder = `while read -r line; do
 done`
 
 // serve registers and starts an endpoint.
-func (c *cotalSpace) serve(name, commands, url string) {
+func (c *cotalSpace) serve(name, commands, url string) rig.ShellJob {
 	c.Run("cotalctl endpoint add " + name + " " + commands + " -o " + name + ".creds")
 	started := c.spawn("serve --lines --timeout 1m --creds " + name + ".creds --server " + url + " -- sh -c '" + recorder + "'")
 	c.Await("serves", started.Output)
+	return started
 }
 
 func (c *cotalSpace) find(caller *cotal.Conn, name string) (endpoint *cotal.Endpoint) {

@@ -3,6 +3,7 @@
 package processes
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -79,13 +80,14 @@ func (k check) awaitResumed(c *cluster, p *process, j *job, since stopwatch) str
 	state := staysConnected
 	var failure error
 	var successes int
+	var resumed time.Duration
 	pace := time.Tick(pollEvery)
 	for successes < k.inARow {
 		moved := p.balancer.leftBehind() == 0
 		if moved && state == staysConnected {
 			state = j.name + " do not resume"
 		}
-		err := j.requestWithin(c.Context(), requestWait)
+		err := j.requestWithin(c.Context(), cmp.Or(k.wait, requestWait))
 		if err != nil {
 			failure = err
 			successes = 0
@@ -96,11 +98,14 @@ func (k check) awaitResumed(c *cluster, p *process, j *job, since stopwatch) str
 		if err == nil && moved {
 			state = j.name + " resume only in part"
 			successes++
+			if successes == 1 {
+				resumed = since.elapsed()
+			}
 		} else {
 			<-pace
 		}
 	}
-	c.Logf("%s: %s work again after %.1f s", k.name, j.name, since.elapsed().Seconds())
+	c.Logf("%s: %s work again after %.1f s", k.name, j.name, resumed.Seconds())
 	return ""
 }
 

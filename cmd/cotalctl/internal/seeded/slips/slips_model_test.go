@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -118,12 +119,13 @@ func (w *world) recoverKey(user, key string) {
 
 // collect reads the folder of a job. A configuration has no secrets, so it owes a file only to a user who has no valid key.
 func (w *world) collect(folder string) {
+	w.leavers = slice.Filter(w.leavers, func(user string) bool { return slices.Contains(w.inForce.listed(), user) })
 	for _, user := range w.inForce.listed() {
 		files := natstest.Must(filepath.Glob(w.path(folder + "/" + user + ".*")))(w)
 		switch {
 		case len(files) == 1:
 			w.receive(user, files[0])
-		case w.revoked[user]:
+		case w.revoked[user], slices.Contains(w.leavers, user):
 		case w.target == "conf" && (user == "root.r" || slices.Contains(w.usersOnRecord(), user)):
 		default:
 			w.Fatalf("got %d files of %s in %s, want 1", len(files), user, folder)

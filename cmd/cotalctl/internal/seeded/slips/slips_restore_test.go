@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -174,6 +175,7 @@ func (w *world) join(saved model) {
 	w.model = saved.snapshot()
 	w.gap = true
 	w.reapplied = copied.reapplied
+	w.leavers = slice.Filter(saved.inForce.listed(), func(user string) bool { return !slices.Contains(copied.inForce.listed(), user) })
 	for i := range w.credentials {
 		w.status[i] = max(saved.status[i], copied.status[i])
 	}

@@ -36,6 +36,7 @@ type world struct {
 	serial       int        // for names and the dates of commits
 	folders      []string   // that jobs have delivered to
 	credentials  []credential
+	leavers      []string // whom a restore has listed again; they get no credential until a policy has removed them once more
 
 	address  string
 	stop     func() // nil while no server runs

@@ -11,8 +11,10 @@ import (
 
 // Routes for the services. They are served on the operator's socket, and on the HTTP listener to callers with the services' secret.
 const (
-	JoinServices     Route[Done, Services]          = "/v1/services/join" // activates their lifecycle and registers their endpoints, if necessary
-	TakeoverServices Route[ep.Incarnation, Done]    = "/v1/services/takeover"
+	JoinServices     Route[Done, Services]          = "/v1/services/join"        // activates their lifecycle and registers their endpoints, if necessary
+	MayReplace       Route[Done, Done]              = "/v1/services/may-replace" // fails if a takeover would have to wait
+	ReplaceServices  Route[Replacement, Done]       = "/v1/services/replace"
+	TakeoverServices Route[ep.Incarnation, Done]    = "/v1/services/takeover" // ReplaceServices without a lease, up to version 1.0.0
 	LoginService     Route[ServiceLogin, Bearer]    = "/v1/services/login"
 	StoreFloors      Route[Done, Floors]            = "/v1/services/floors"
 	Manage           Route[Management, Outcome]     = "/v1/services/manage"
@@ -32,6 +34,12 @@ type Services struct {
 	Pending        bool   `json:"pending,omitempty"` // a takeover is unfinished
 	Space          string `json:"space"`
 	Server         string `json:"server"`
+}
+
+// Replacement asks for a takeover of the services. That closes the connections of the copy which asks too, so the plane renews its lease.
+type Replacement struct {
+	Of     ep.Incarnation `json:"of"`
+	Holder string         `json:"holder"` // of the lease
 }
 
 // Floors are the contract's requirements for streams and buckets.

@@ -1,4 +1,4 @@
-package connect_test
+package lasting_test
 
 import (
 	"net"
@@ -9,8 +9,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 // cable is a dialer. Once it is cut, the connections that it has made so far lose what they write.
@@ -36,7 +36,7 @@ func (c cabled) Write(p []byte) (int, error) {
 
 func TestPingsFindASilentServerForAll(t *testing.T) {
 	t.Parallel()
-	s, pings := natstest.Start(t), &connect.Pings{Every: 20 * time.Millisecond}
+	s, pings := natstest.Start(t), &lasting.Pings{Every: 20 * time.Millisecond}
 	user := s.User(t, jwt.Permissions{})
 	var line cable
 	var conns []*nats.Conn

@@ -1,7 +1,6 @@
-package connect
+package lasting
 
 import (
-	"errors"
 	"sync"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 const ownPing = time.Minute
 
 // Pings lets a process's connections share the work of detecting a silent server. They take turns to ping it. If a ping times out, every
-// connection pings, and reconnects after two of its own intervals without a reply. It is safe for concurrent use.
+// connection pings, and leaves the server after two of its own intervals without a sign of life. It is safe for concurrent use.
 type Pings struct {
 	Every time.Duration // the ping interval per server, and the timeout for the reply
 
@@ -27,10 +26,12 @@ type pinged struct {
 	users   int
 }
 
-// Share is a nats.Option that adds a connection to p, unless it rarely pings or does not reconnect. Put it after [nats.PingInterval].
+// Share is a nats.Option that adds a connection to p, unless it rarely pings or does not reconnect. It is one for [Options].
 func (p *Pings) Share(o *nats.Options) error {
-	if patience := 2 * o.PingInterval; o.AllowReconnect && o.PingInterval < ownPing {
-		o.PingInterval, o.ConnectedCB = ownPing, func(nc *nats.Conn) { go p.watch(nc, patience) }
+	patience := (quietIntervals - 1) * o.PingInterval
+	if o.AllowReconnect && o.MaxPingsOut == pingsOfWatched && o.PingInterval < ownPing {
+		o.PingInterval = ownPing
+		o.ConnectedCB = func(nc *nats.Conn) { go p.watch(nc, patience) }
 	}
 	return nil
 }
@@ -39,8 +40,25 @@ func (p *Pings) watch(nc *nats.Conn, patience time.Duration) {
 	for changed := nc.StatusChanged(nats.CONNECTED, nats.RECONNECTING, nats.CLOSED); !nc.IsClosed(); {
 		if id := nc.ConnectedServerId(); id == "" {
 			<-changed
-		} else if p.awaitDoubt(nc, id, changed) && errors.Is(nc.FlushTimeout(patience), nats.ErrTimeout) && len(changed) == 0 {
-			_ = nc.ForceReconnect() // fails only if the connection is closed
+		} else if p.awaitDoubt(nc, id, changed) {
+			leaveIfSilent(nc, patience)
+		}
+	}
+}
+
+// leaveIfSilent does not wait for its ping to be written, because a blocked writer may hold the connection's lock.
+func leaveIfSilent(nc *nats.Conn, patience time.Duration) {
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		_ = nc.FlushTimeout(2 * patience) // the socket sees the answer
+	}()
+	asked := time.Now()
+	select {
+	case <-answered:
+	case <-time.After(patience):
+		if s := socketOf(nc); s != nil && !s.closed.Load() && s.silence().Since.Before(asked) {
+			s.abandon()
 		}
 	}
 }

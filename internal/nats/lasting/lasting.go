@@ -1,0 +1,48 @@
+// Package lasting is the one definition of a long-lived connection: how it pings, when it leaves a silent server, and how it reconnects.
+//
+// Start at [Options]. watch.go puts a socket (socket.go) under each connection, silent.go remembers the servers that have failed one, and
+// pings.go lets many connections share their pings.
+package lasting
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+const (
+	// PingInterval is below the ping_interval of broker config, so that a server need not ping.
+	PingInterval = 5 * time.Second
+	// quietIntervals without a sign of life make a server silent. That leaves it at least two to answer a ping.
+	quietIntervals = 3
+
+	// pingsOfWatched, as MaxPingsOut, leaves the verdict to the socket. nats.go counts only pongs, and on a slow link or a busy server those
+	// wait behind other data. It still gives up after four minutes, as it does by default.
+	pingsOfWatched = 47
+
+	redialWait = 100 * time.Millisecond // and up to as much again, by chance
+)
+
+// Options returns the options of a long-lived connection. The caller's own come after the usual ones, and so win.
+//
+// The connection reconnects for ever. It does so after a refusal too, because its callbacks present a renewed credential each time. It
+// buffers nothing meanwhile, so that no write arrives after its caller has given up.
+func Options(own ...nats.Option) []nats.Option {
+	usual := []nats.Option{
+		nats.PingInterval(PingInterval),
+		nats.MaxPingsOutstanding(pingsOfWatched),
+		nats.MaxReconnects(-1),
+		nats.ReconnectWait(redialWait),
+		nats.ReconnectJitter(redialWait, redialWait),
+		nats.IgnoreAuthErrorAbort(),
+		nats.ReconnectBufSize(-1),
+	}
+	return slices.Concat(usual, own, []nats.Option{addWatch})
+}
+
+// UntilRefused is an option for a connection whose credential is not renewed. It closes once a server has refused that twice.
+func UntilRefused(o *nats.Options) error {
+	o.IgnoreAuthErrorAbort = false
+	return nil
+}
