@@ -138,11 +138,15 @@ func (c *Conn) unlessRefused(ctx context.Context, subject, what string, request 
 	defer refuse(nil)
 	denial := declined(ep.PermissionDenied, "%s may not %s", c.self.Principal().Actor, what)
 	defer c.caller.Refusals.On(subject, func() { refuse(denial) })()
+	reconnects := c.nc.Stats().Reconnects
 	err := request(ctx)
-	if err != nil && context.Cause(ctx) == error(denial) {
-		return denial
+	if err == nil || context.Cause(ctx) != error(denial) {
+		return err
 	}
-	return err
+	if c.nc.Stats().Reconnects != reconnects { // an attempt before that may have had more grants
+		denial.Outcome = ep.Unknown
+	}
+	return denial
 }
 
 // atBound reports whether a stream has refused a message for its max_bytes.

@@ -94,6 +94,10 @@ func TestDial(t *testing.T) {
 	if _, err := connect(d); !errors.Is(err, cotal.ErrDropped) || d.dials.Load() != 3 {
 		t.Errorf("dropped at each connect: got %v after %d attempts", err, d.dials.Load())
 	}
+	d.info = func(string) string { return "" } // as a load balancer without a server
+	if _, err := connect(d); errors.Is(err, cotal.ErrDropped) || !errors.Is(err, nats.ErrNoServers) {
+		t.Errorf("dropped before a greeting: got %v, want no server", err)
+	}
 }
 
 // TestEndOfCredentials takes seconds, because each barrier waits for logins in flight.

@@ -1,6 +1,7 @@
 package cotal
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -51,11 +51,8 @@ func ReplyTo(id string) SendOption { return func(m *wire.CotalMessage) { m.Reply
 func InContext(id string) SendOption { return func(m *wire.CotalMessage) { m.ContextID = id } }
 
 // Resend repeats a message whose outcome is unknown, under the id that [Conn.Post] has returned for it. The broker stores an id only once
-// in two minutes. It does not compare the texts.
-func Resend(id string) SendOption { return func(m *wire.CotalMessage) { m.ID = id } }
-
-// ownID matches the ids that Post makes. A stream compares the ids of all senders, so one that a program chooses could suppress a message.
-var ownID = lazy.Regexp(`^[A-Z2-7]{26}$`)
+// in two minutes. It compares neither the texts nor the senders, so do not make an id up. "" has no effect.
+func Resend(id string) SendOption { return func(m *wire.CotalMessage) { m.ID = cmp.Or(id, m.ID) } }
 
 // Parts adds content after the text: data, artifacts, extensions.
 func Parts(parts ...wire.Part) SendOption {
@@ -71,19 +68,14 @@ func (c *Conn) Send(ctx context.Context, to Destination, text string, opts ...Se
 
 // Post is [Conn.Send], and returns the id of the message. After the outcome unknown, pass that id to [Resend].
 func (c *Conn) Post(ctx context.Context, to Destination, text string, opts ...SendOption) (string, error) {
-	m, stream, what := c.compose(to, text, opts)
-	if m.ID == "" {
-		m.ID = rand.Text()
-		return c.post(ctx, to, m, stream, what)
+	fresh := rand.Text()
+	m, stream, what := c.compose(fresh, to, text, opts)
+	id, err := c.post(ctx, to, m, stream, what)
+	if failure, ok := errors.AsType[*Error](err); ok && m.ID != fresh && failure.Code != ep.BadRequest {
+		failure.Outcome = ep.Unknown // a refusal says nothing about an earlier attempt
+		id = m.ID
 	}
-	if !ownID().MatchString(m.ID) {
-		return "", declined(ep.BadRequest, "%.40q is not the id of an earlier attempt", m.ID)
-	}
-	_, err := c.post(ctx, to, m, stream, what)
-	if failure, ok := errors.AsType[*Error](err); ok {
-		failure.Outcome = ep.Unknown // a refusal says nothing about the earlier attempt
-	}
-	return m.ID, err
+	return id, err
 }
 
 func (c *Conn) post(ctx context.Context, to Destination, m wire.CotalMessage, stream, what string) (string, error) {
@@ -118,10 +110,10 @@ func (c *Conn) post(ctx context.Context, to Destination, m wire.CotalMessage, st
 	return m.ID, c.brokerError(err, ep.Unknown)
 }
 
-func (c *Conn) compose(to Destination, text string, opts []SendOption) (m wire.CotalMessage, stream, what string) {
+func (c *Conn) compose(id string, to Destination, text string, opts []SendOption) (m wire.CotalMessage, stream, what string) {
 	ch := c.messaging()
 	ch.mu.Lock()
-	m = wire.CotalMessage{TS: float64(time.Now().UnixMilli()), Space: string(c.space),
+	m = wire.CotalMessage{ID: id, TS: float64(time.Now().UnixMilli()), Space: string(c.space),
 		From: wire.EndpointRef{ID: c.self.ID, Name: c.self.Principal().Actor, Role: ch.role}}
 	ch.mu.Unlock()
 	for _, opt := range opts {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/cotal/internal/inbox"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire"
@@ -90,19 +89,13 @@ func admissible(a ep.Address, c *ep.Command, goalID string, body []byte) (string
 func (c *Conn) appendSubmission(ctx context.Context, a ep.Address, body []byte) error {
 	if ctx.Err() != nil {
 		return declined(ep.Cancelled, "%v", ctx.Err())
-	} else if !inbox.Connected(c.nc) {
-		return declined(ep.Unavailable, "not connected to the broker")
 	}
-	ctx, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	refusal := declined(ep.PermissionDenied, "%s may not submit %s", c.self.Principal().Actor, a.Command)
-	defer c.caller.Refusals.On(a.Subject(), func() { end(refusal) })()
-	_, err := store.Stream(c.nc, c.space.Stream("EPJ")).Append(ctx, a.Subject(), body, nil)
-	switch {
-	case err == nil:
-		return nil
-	case context.Cause(ctx) == error(refusal):
-		return refusal
+	err := c.unlessRefused(ctx, a.Subject(), "submit "+a.Command, func(ctx context.Context) error {
+		_, err := store.Stream(c.nc, c.space.Stream("EPJ")).Append(ctx, a.Subject(), body, nil)
+		return err
+	})
+	if _, refused := errors.AsType[*Error](err); err == nil || refused {
+		return err
 	}
 	return ep.Errorf(ep.Unavailable, ep.Unknown, "the submission is not confirmed: %v", err)
 }

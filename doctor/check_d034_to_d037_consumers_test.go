@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -50,11 +51,20 @@ func (s *site) awaitPass() {
 	natstest.Await(s.t, func() string { return strings.Join(spaceRows(s.judge(s.opts)), "; ") })
 }
 
-// On three servers, an agent's dm_ durable has one replica. When its server is lost the doctor names it, and after the removal it
+func siteWithOneReplica(t *testing.T, topology string, servers int) *site {
+	c := *natstest.Must(matrix.Embedded("cotal-v0.5"))(t)
+	durable := *c.Consumers["dmD"]
+	durable.Replicas = 1
+	c.Consumers = maps.Clone(c.Consumers)
+	c.Consumers["dmD"] = &durable
+	return siteOf(t, spacetest.New(t, &c, topology, servers))
+}
+
+// A copy of the contract gives an agent's dm_ durable one replica. When its server is lost the doctor names it, and after the removal it
 // redelivers everything.
 func TestServicesOneReplica(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "split", 3)
+	s := siteWithOneReplica(t, "split", 3)
 	s.Provision(t, "principal", agentOf("ann"))
 	js := s.Admin(t, "DLV")
 	want := map[string]int{"DM_main Limits": 3, "DLV_main Interest": 3, "TASK_main WorkQueue": 3, "dm_local-ann": 1, "dlv_local-ann": 3, "svc_r": 3}
@@ -156,7 +166,7 @@ func TestServicesFormerSpace(t *testing.T) {
 // The doctor checks a durable's replicas, and reports an edited svc_ durable even though the read mediator's row names it.
 func TestEditedDurables(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, "single", 1)
+	s := siteWithOneReplica(t, "single", 1)
 	s.Provision(t, "principal", agentOf("ann"))
 	s.awaitPass()
 	admin := s.Unlimited(t, "space")

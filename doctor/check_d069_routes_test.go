@@ -5,8 +5,10 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
 // cut removes the route between two servers from what both report.
@@ -26,6 +28,16 @@ func TestRoutes(t *testing.T) {
 		meshed bool
 	}{
 		{"a full mesh", func(*doctor.Snapshot) {}, whole, true},
+		{"one has the default pings", func(s *doctor.Snapshot) {
+			for _, a := range s.Varz.Answers {
+				a.Data.PingInterval = keydir.ClusterPingInterval
+				a.Data.PingMax = keydir.ClusterPingMax
+				if a.Server.Name == "n3" {
+					a.Data.PingInterval = server.DEFAULT_PING_INTERVAL
+					a.Data.PingMax = server.DEFAULT_PING_MAX_OUT
+				}
+			}
+		}, []string{whole[0], whole[1], "advice n3: to all, but it keeps a silent client or route for up to 8m0s"}, true},
 		{"two others are apart", func(s *doctor.Snapshot) { cut(s, "n2", "n3") },
 			[]string{"pass n1: to all", "fail n2: no route to n3", "fail n3: no route to n2"}, false},
 		{"the doctor's server cannot hear one that runs", func(s *doctor.Snapshot) {

@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -250,6 +251,7 @@ func (c *Credential) Options() []nats.Option {
 }
 
 // Connect connects to the directory's servers, with the TLS settings of [Config], the credential's [Credential.Options], and then more.
+// The connection leaves a silent server within 20 s, and otherwise has the defaults of nats.go.
 // The context limits only the connecting. The error is [ErrRefused] if the servers refuse the credential.
 func (d *Dir) Connect(ctx context.Context, cred *Credential, more ...nats.Option) (*nats.Conn, error) {
 	var nc *nats.Conn
@@ -261,7 +263,9 @@ func (d *Dir) Connect(ctx context.Context, cred *Credential, more ...nats.Option
 		if err != nil {
 			return err
 		}
-		nc, err = connect.To(ctx, servers.URLs, servers.Within(slices.Concat(cred.Options(), more)...)...)
+		defaults := []nats.Option{lasting.UntilRefused, nats.MaxReconnects(nats.DefaultMaxReconnect), nats.ReconnectWait(nats.DefaultReconnectWait),
+			nats.ReconnectBufSize(nats.DefaultReconnectBufSize)}
+		nc, err = connect.To(ctx, servers.URLs, lasting.Options(slices.Concat(defaults, servers.Within(cred.Options()...), more)...)...)
 		if err == nil {
 			return nil
 		}

@@ -70,8 +70,9 @@ type planner struct {
 	account string
 	conn    *Conn
 	// lazy returns a connection that may read and change what an [Action] of this name is about. It may close the last one.
-	lazy    func(ctx context.Context, name string) (*Conn, error)
-	actions []Action
+	lazy       func(ctx context.Context, name string) (*Conn, error)
+	actions    []Action
+	replicated []Action // see replicateDurables
 
 	resources []*contract.Resource     // those of the account, sorted by id
 	stores    map[string]*jsplan.Store // by stream
@@ -210,6 +211,7 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 		if err := p.records(ctx); err != nil {
 			return nil, err
 		}
+		p.actions = slices.Concat(p.replicated, p.actions) // first, so that they grow with their stream
 		p.addTo(plan)
 	}
 	RefuseTwins(plan)

@@ -75,7 +75,7 @@ func (p *planner) replicateDurables(ctx context.Context, r *contract.Resource, d
 		a.Diff = []string{fmt.Sprintf("%s: %d → %d", replicas, own, want)}
 		a.Durable = &jsplan.Durable{Declared: d.Config, Actual: &d, Next: d.Config}
 		a.apply = func(ctx context.Context) error { return p.inherit(ctx, stream, d, named) }
-		p.actions = append(p.actions, a)
+		p.replicated = append(p.replicated, a)
 	}
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,7 +34,10 @@ func TestCodesAreTheServers(t *testing.T) {
 		jsapi.CodeNoCluster: server.JSStreamReplicasNotSupportedErr, jsapi.CodeStoreFailed: server.JSStreamStoreFailedF,
 		jsapi.CodeStreamOffline: server.JSStreamOfflineErr, jsapi.CodeConsumerOffline: server.JSConsumerOfflineErr,
 		jsapi.CodeConsumerExists: server.JSConsumerAlreadyExists, jsapi.CodeNotReady: server.JSStreamExpectedLastSeqPerSubjectNotReady,
-		jsapi.CodeInFlight: server.JSStreamWrongLastSequenceConstantErr,
+		jsapi.CodeInFlight: server.JSStreamWrongLastSequenceConstantErr, jsapi.CodeIDInFlight: server.JSStreamDuplicateMessageConflict,
+		jsapi.CodeMessageTooLarge: server.JSStreamMessageExceedsMaximumErr, jsapi.CodeHeaderTooLarge: server.JSStreamHeaderExceedsMaximumErr,
+		jsapi.CodeOtherStream: server.JSStreamNotMatchErr, jsapi.CodeSealed: server.JSStreamSealedErr,
+		jsapi.CodeTooManyRequests: server.JSStreamTooManyRequests,
 	} {
 		if code != int(id) {
 			t.Errorf("got %d, want %d: %s", code, id, server.ApiErrors[id].Description)
@@ -52,11 +57,47 @@ func script(attempts *int, outcomes []any) func(context.Context, *nats.Msg) (*na
 		case int:
 			data, err := json.Marshal(server.ApiResponse{Error: server.ApiErrors[server.ErrorIdentifier(o)]})
 			return &nats.Msg{Data: data}, err
+		case *server.ApiError:
+			data, err := json.Marshal(server.ApiResponse{Error: o})
+			return &nats.Msg{Data: data}, err
 		case error:
 			return nil, o
 		}
 		<-ctx.Done()
 		return nil, ctx.Err()
+	}
+}
+
+// TestNotStored goes through all errors of the server. None may count as proof after an attempt that may have been stored.
+func TestNotStored(t *testing.T) {
+	notStored := func(outcomes ...any) (proven bool) {
+		synctest.Test(t, func(t *testing.T) {
+			client := jsapi.Client{Wait: time.Second, Patience: time.Minute, Resend: true, Send: script(new(int), outcomes)}
+			_, err := client.Publish(t.Context(), "S", &nats.Msg{})
+			proven = jsapi.NotStored(err)
+		})
+		return proven
+	}
+	refusals := slices.Collect(maps.Values(server.ApiErrors))
+	for _, cause := range []error{server.ErrMaxBytes, server.ErrMaxMsgs, server.ErrMaxMsgsPerSubject, server.ErrMsgTooLarge, server.ErrStoreClosed} {
+		refusals = append(refusals, server.NewJSStreamStoreFailedError(cause))
+	}
+	var got []string
+	for _, refusal := range refusals {
+		if notStored(refusal) {
+			got = append(got, refusal.Description)
+		}
+		if notStored(silent, refusal) || notStored(jsapi.CodeIDInFlight, refusal) {
+			t.Errorf("%v counts as proof after an attempt in doubt", refusal)
+		}
+	}
+	slices.Sort(got)
+	want := []string{"expected stream does not match", "header size exceeds maximum allowed of 64k", "insufficient resources",
+		"insufficient storage resources available", "invalid operation on sealed stream", "maximum bytes exceeded", "maximum messages exceeded",
+		"maximum messages per subject exceeded", "message size exceeds maximum allowed", "message too large",
+		"resource limits exceeded for account", "too many requests", "wrong last sequence: {seq}"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("refusals that are proof (-want +got):\n%s", diff)
 	}
 }
 

@@ -46,20 +46,21 @@ func (p *Pings) watch(nc *nats.Conn, patience time.Duration) {
 	}
 }
 
-// leaveIfSilent does not wait for its ping to be written, because a blocked writer may hold the connection's lock.
-func leaveIfSilent(nc *nats.Conn, patience time.Duration) {
-	answered := make(chan struct{})
-	go func() {
-		defer close(answered)
-		_ = nc.FlushTimeout(2 * patience) // the socket sees the answer
-	}()
-	asked := time.Now()
+// answers pings the server. It keeps its limit even if a blocked writer has the connection's lock.
+func answers(nc *nats.Conn, limit time.Duration) bool {
+	result := make(chan error, 1)
+	go func() { result <- nc.FlushTimeout(limit) }()
 	select {
-	case <-answered:
-	case <-time.After(patience):
-		if s := socketOf(nc); s != nil && !s.closed.Load() && s.silence().Since.Before(asked) {
-			s.abandon()
-		}
+	case err := <-result:
+		return err == nil
+	case <-time.After(limit):
+		return false
+	}
+}
+
+func leaveIfSilent(nc *nats.Conn, patience time.Duration) {
+	if s := socketOf(nc); s != nil && s.ignoresPing(nc, patience) {
+		s.abandon()
 	}
 }
 
@@ -74,7 +75,7 @@ func (p *Pings) awaitDoubt(nc *nats.Conn, id string, changed <-chan nats.Status)
 		case <-server.doubted:
 			return true
 		case <-server.turn:
-			if nc.FlushTimeout(p.Every) != nil {
+			if !answers(nc, p.Every) {
 				server.doubt()
 			}
 		}

@@ -159,13 +159,17 @@ const answerTime = time.Second
 // Ask is [Silence] after a ping of its own, for a caller that has just missed an answer.
 func Ask(nc *nats.Conn) error {
 	s := socketOf(nc)
-	if err := Silence(nc); err != nil || s == nil || s.closed.Load() {
+	if err := Silence(nc); err != nil || s == nil || !s.ignoresPing(nc, answerTime) {
 		return err
 	}
+	return s.silence()
+}
+
+// ignoresPing reports whether the socket has stayed open for the whole limit, and nothing has come.
+func (s *socket) ignoresPing(nc *nats.Conn, limit time.Duration) bool {
 	asked := time.Now()
-	err := nc.FlushTimeout(answerTime)
-	if now := s.silence(); err == nats.ErrTimeout && now.Since.Before(asked) {
-		return now
+	if answers(nc, limit) || s.closed.Load() {
+		return false
 	}
-	return nil
+	return time.Since(asked) >= limit && s.silence().Since.Before(asked)
 }

@@ -3,7 +3,6 @@ package lasting
 import (
 	"cmp"
 	"context"
-	"math"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -63,7 +62,7 @@ func (w *Watch) Over(dial DialFunc) DialFunc {
 	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		began := time.Now()
-		wait := w.greetingWait()
+		wait := w.greetingWait(address)
 		ctx, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
 		conn, err := dial(ctx, network, address)
@@ -77,15 +76,17 @@ func (w *Watch) Over(dial DialFunc) DialFunc {
 	}
 }
 
-// greetingWait returns how long a server may take to send its first byte. A reconnect does not spend the whole timeout on the silent server,
-// which its list may have under a second address. The wait grows with the outage, in case all servers are slow.
-func (w *Watch) greetingWait() time.Duration {
-	const least, partOfOutage = 3 * time.Second, 8
+// greetingWait returns how long a server may take to send its first byte. Usually the caller's timeout comes first, but nats.go has none
+// for WebSocket. After a silence the wait is shorter, because the list may have the silent server under a second address. It then grows with
+// the outage, in case all servers are slow.
+func (w *Watch) greetingWait(address string) time.Duration {
+	const least, partOfOutage = 3 * time.Second, 4
+	usual := 2 * cmp.Or(w.options.Timeout, nats.DefaultTimeout)
 	last := w.current.Load()
-	if last == nil {
-		return math.MaxInt64
+	if last == nil || last.verdict.Load() == nil && !silent.has(address) {
+		return usual
 	}
-	return max(least, time.Since(last.silence().Since)/partOfOutage)
+	return min(usual, max(least, time.Since(last.silence().Since)/partOfOutage))
 }
 
 // dialDirectly picks another of a name's addresses after a silence. A frozen server still accepts connections, so the first address would

@@ -9,19 +9,22 @@ import (
 func TestPace(t *testing.T) {
 	const step, length = 20 * time.Millisecond, 2 * time.Minute
 	for name, c := range map[string]struct {
-		other       time.Duration // what another sender costs at each step
+		other       time.Duration // what each message of another sender costs
+		every       time.Duration // how often it sends
 		least, most float64       // of the time
 	}{
-		"alone":              {0, 1, 1},
-		"beside a quiet one": {time.Microsecond, 0.1, 0.125},
-		"beside a busy one":  {step / 2, 1, 1},
+		"alone":                    {0, length, 1, 1},
+		"beside an occasional one": {time.Microsecond, 10 * time.Second, 0.97, 0.99},
+		"beside a steady one":      {time.Microsecond, step, 0.1, 0.125},
+		"beside a busy one":        {step / 2, step, 1, 1},
 	} {
 		shares, start := New(nil), time.Unix(1e9, 0)
 		var used time.Duration
+		next := start
 		for now := start; now.Sub(start) < length; now = now.Add(step + shares.Pace("bot", now)) {
 			used += step
 			shares.Charge("bot", step, now)
-			if c.other > 0 {
+			for ; c.other > 0 && !next.After(now); next = next.Add(c.every) {
 				shares.Charge("ann", c.other, now)
 			}
 			if pause := shares.Pace("ann", now); pause > 0 {

@@ -67,6 +67,45 @@ func TestFormerSettingsAreUpdated(t *testing.T) {
 	}
 }
 
+// TestFormerDurablesAreReplicated keeps the position of a durable that has had one replica.
+func TestFormerDurablesAreReplicated(t *testing.T) {
+	t.Parallel()
+	s := newMessaging(t, 3)
+	s.withOneReplica("dmD", "ann")
+	durable := "dm_" + owner + "-ann-" + uidOf("ann")
+	for _, text := range []string{"1", "2"} {
+		natstest.Must(s.agent("ann").Publish(wire+"inst."+owner+".ann."+owner+".ann", []byte(text)))(t)
+	}
+	nc := s.Dial("agent", "space", person("ann", nil))
+	read := func() string {
+		m := natstest.Must(nc.Request("$JS.API.CONSUMER.MSG.NEXT.DM_main."+durable, nil, natstest.Patience))(t)
+		natstest.Must(nc.Request(m.Reply, []byte("+ACK"), natstest.Patience))(t)
+		return string(m.Data)
+	}
+	first := read()
+
+	const hint = "run cotalctl provision space"
+	if d := cmp.Diff([]string{"consumer DM_main/" + durable}, s.doctorNotes(hint)); d != "" {
+		t.Errorf("durables with a hint of the doctor (-want +got):\n%s", d)
+	}
+	if d := cmp.Diff([]string{"update DM_main/" + durable}, s.provision(keydir.Limits{})); d != "" {
+		t.Errorf("first run (-want +got):\n%s", d)
+	}
+	natstest.Until(t, "three current replicas", func() bool {
+		for c := range s.inspector.ConsumersInfo("DM_main") {
+			behind := slices.ContainsFunc(c.Cluster.Replicas, func(p *nats.PeerInfo) bool { return !p.Current })
+			return c.Cluster.Leader != "" && len(c.Cluster.Replicas) == 2 && !behind
+		}
+		return false
+	})
+	if got := slices.Concat(s.provision(keydir.Limits{}), s.doctorNotes(hint)); got != nil {
+		t.Errorf("afterwards: got %q, want no change and no hint", got)
+	}
+	if d := cmp.Diff([]string{"1", "2"}, []string{first, read()}); d != "" {
+		t.Errorf("messages (-want +got):\n%s", d)
+	}
+}
+
 // TestMaxBytesBoundsMessages writes more than the bound into each stream of messages.
 func TestMaxBytesBoundsMessages(t *testing.T) {
 	t.Parallel()
@@ -164,11 +203,16 @@ func (s *messaging) makeFormer(actors ...string) {
 	provisioner := s.login("provisioner", nil)
 	natstest.Must(provisioner.UpdateStream(&dlv))(s.t)
 	natstest.Must(provisioner.UpdateStream(&inbox))(s.t)
+	s.withOneReplica("dlvD", actors...)
+}
 
+// withOneReplica provisions principals as a contract did that gave one of their durables one replica.
+func (s *messaging) withOneReplica(consumer string, actors ...string) {
+	s.t.Helper()
 	holders := s.Resident.Holders(space.Principal)
-	former, durable := *holders.Space.Contract, *holders.Space.Contract.Consumers["dlvD"]
+	former, durable := *holders.Space.Contract, *holders.Space.Contract.Consumers[consumer]
 	former.Consumers, durable.Replicas = maps.Clone(former.Consumers), 1
-	former.Consumers["dlvD"], holders.Space.Contract = &durable, &former
+	former.Consumers[consumer], holders.Space.Contract = &durable, &former
 	for _, actor := range actors {
 		natstest.OK(s.t, holders.Provision(s.t.Context(), person(actor, nil)))
 	}

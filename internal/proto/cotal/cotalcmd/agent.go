@@ -152,7 +152,7 @@ func (r *agentRun) enter() error {
 	ctx, cancel = r.bounded(r.app)
 	defer cancel()
 	err = r.conn.SetStatus(ctx, r.status.Status, r.status.Activity)
-	if failure, ok := errors.AsType[*cotal.Error](err); ok && failure.Code == ep.Unavailable && failure.Outcome == ep.NotExecuted {
+	if failure, ok := errors.AsType[*cotal.Error](err); ok && failure.Code == ep.Unavailable {
 		r.warn(fmt.Errorf("peers do not see this principal as present yet: %w", err)) // in a full space, reading is what makes room
 		return nil
 	}

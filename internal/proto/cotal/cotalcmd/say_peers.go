@@ -10,6 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -46,9 +47,15 @@ type draft struct {
 	options             []cotal.SendOption
 }
 
+// ownID matches the ids that the client makes. A stream compares the ids of all senders, so a made-up one could suppress a message.
+var ownID = lazy.Regexp(`^[A-Z2-7]{26}$`)
+
 // post sends a message. After the broker has stored it, post prints a note if the peer is offline, and returns warnings about unknown roles
 // and mentions.
 func (p *peers) post(d draft) (id string, warnings []*ep.Error, err error) {
+	if d.resend != "" && !ownID().MatchString(d.resend) {
+		return "", nil, ep.Refuse(ep.BadRequest, "%.40q is not the id of an earlier attempt", d.resend)
+	}
 	to, note := cotal.Channel(d.channel), ""
 	if d.role != "" {
 		to = cotal.Role(d.role)

@@ -53,6 +53,26 @@ func TestCleanStopKeepsTheEpoch(t *testing.T) {
 	}
 }
 
+// The plane takes over only for the holder of the lease, or two copies could work in one epoch.
+func TestReplacementNeedsTheLease(t *testing.T) {
+	t.Parallel()
+	s := New(t, Options{Topology: "single"})
+	config := s.Copy()
+	config.Holder = "first"
+	start(t, config)
+	before := joined(t, s)
+	for _, want := range []struct {
+		holder  string
+		refused bool
+		epoch   uint64
+	}{{"other", true, 1}, {"first", false, 2}} {
+		_, err := api.ReplaceServices.Call(t.Context(), s.Operator(), api.Replacement{Of: before, Holder: want.holder})
+		if epoch := joined(t, s).Epoch; (err != nil) != want.refused || epoch < want.epoch || want.refused && epoch != want.epoch {
+			t.Errorf("%s: got epoch %d and %v, want %+v", want.holder, epoch, err, want)
+		}
+	}
+}
+
 func TestLogins(t *testing.T) {
 	t.Parallel()
 	s, ctx := New(t, Options{}), t.Context()
