@@ -48,6 +48,9 @@ func (c *Caller) send(ctx context.Context, call Call, backlog int) (exchange, er
 	}
 	if err := c.Conn.PublishRequest(x.subject, c.inbox.Subject(x.address.Nonce), body); err != nil {
 		x.close()
+		if errors.Is(err, nats.ErrReconnectBufExceeded) {
+			return x, errNotConnected()
+		}
 		return x, ep.Errorf(ep.Unavailable, ep.Unknown, "%v", err)
 	}
 	return x, nil

@@ -19,6 +19,7 @@ const probeConnections = 512
 type ProbeListener struct {
 	Address string
 	Log     *slog.Logger
+	Causes  func() []string // optional: why the process may be away; see [Probes]
 	handler atomic.Pointer[http.Handler]
 	Attrs   []any // attributes of the log line "ready"
 	web     *http.Server
@@ -47,7 +48,7 @@ func (p *ProbeListener) Serve(handler http.Handler) error {
 
 // Away reports the process as healthy but not ready, while its space is being moved or restored.
 func (p *ProbeListener) Away() error {
-	return p.Serve(Probes(prometheus.Gatherers{}, func() bool { return true }, func() bool { return false }, nil))
+	return p.Serve(Probes(prometheus.Gatherers{}, func() bool { return true }, func() bool { return false }, p.Causes))
 }
 
 // Close stops listening, until the next Serve.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 // Process holds the log and other resources of a long-running command.
@@ -28,7 +29,7 @@ func Run(a *app.App, metrics string, serve func(*app.App, *Process) error) error
 	signal.Ignore(syscall.SIGPIPE) // otherwise a closed log pipe kills the process
 	p := &Process{Buffer: daemon.NewLogBuffer(a.Stderr), hangups: make(chan os.Signal, 1)}
 	p.Log = slog.New(slog.NewJSONHandler(p.Buffer, nil))
-	p.Probes = &daemon.ProbeListener{Address: metrics, Log: p.Log}
+	p.Probes = &daemon.ProbeListener{Causes: lasting.Silent, Address: metrics, Log: p.Log}
 	slog.SetDefault(p.Log)
 	a.SetPatience(func(note string) { p.Log.Warn(note) })
 	err := serve(a, p)

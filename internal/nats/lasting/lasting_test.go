@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -151,12 +152,21 @@ func TestSkipsAFrozenServer(t *testing.T) {
 		t.Log(cause(t))
 		natstest.Until(t, "the reconnect", nc.IsConnected)
 		natstest.OK(t, nc.Flush())
-		if !slices.Contains(lasting.Silent(), "a NATS server is silent") {
+		if !strings.Contains(strings.Join(lasting.Silent(), "\n"), "a NATS server ") {
 			t.Errorf("got %q, want a silent server", lasting.Silent())
 		}
 		for range 20 { // each would wait for an hour at the frozen one
 			natstest.OK(t, dial(both, nats.Timeout(time.Hour)).Flush())
 		}
+	})
+}
+
+func TestStartsBesideAFrozenServer(t *testing.T) {
+	t.Parallel()
+	onEachWay(t, func(t *testing.T, s *natstest.Server, dial func(string, ...nats.Option) *nats.Conn) {
+		frozen := natstest.Must(net.Listen("tcp", "127.0.0.1:0"))(t)
+		t.Cleanup(func() { frozen.Close() })
+		natstest.OK(t, dial("nats://"+frozen.Addr().String()+","+s.URL(), nats.DontRandomize(), nats.Timeout(time.Hour)).Flush())
 	})
 }
 

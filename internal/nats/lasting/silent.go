@@ -34,10 +34,14 @@ func (e *SilentError) Error() string {
 
 // public is the text for a page that anybody may read. It has no address.
 func (e *SilentError) public() string {
-	if e.Name == "" {
-		return "a NATS server is silent"
+	server := "a NATS server"
+	if e.Name != "" {
+		server = "the NATS server " + e.Name
 	}
-	return "the NATS server " + e.Name + " is silent"
+	if ago := time.Since(e.until); ago > PingInterval { // nobody has asked it since
+		return fmt.Sprintf("%s was silent %.0f s ago", server, ago.Seconds())
+	}
+	return server + " is silent"
 }
 
 // WarnOfSilence returns a handler for [nats.DisconnectErrHandler]. It logs no other cause, because each renewal disconnects too.

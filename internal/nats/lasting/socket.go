@@ -3,6 +3,7 @@ package lasting
 import (
 	"cmp"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,12 +33,13 @@ type socket struct {
 	opened  time.Time
 	mute    *time.Timer // ends the wait for the first byte
 
-	name    atomic.Pointer[string] // the server's, unless TLS or WebSocket hides its INFO
-	heard   atomic.Int64           // when the last bytes came, as a time.Duration since opened; 0 before the first
-	writing atomic.Int64           // the time.Duration of the successful writes in this interval
-	ready   atomic.Bool            // the login is over, and nothing was written since
-	closed  atomic.Bool
-	verdict atomic.Pointer[SilentError]
+	name     atomic.Pointer[string] // the server's, unless TLS or WebSocket hides its INFO
+	heard    atomic.Int64           // when the last bytes came, as a time.Duration since opened; 0 before the first
+	writing  atomic.Int64           // the time.Duration of the successful writes in this interval
+	ready    atomic.Bool            // the login is over, and nothing was written since
+	closed   atomic.Bool
+	timedOut atomic.Bool // mute has closed it
+	verdict  atomic.Pointer[SilentError]
 }
 
 // SetDeadline implements net.Conn. nats.go sets a deadline for the login, and clears it afterwards.
@@ -91,6 +93,9 @@ func (s *socket) Close() error {
 func (s *socket) explained(err error) error {
 	if verdict := s.verdict.Load(); err != nil && verdict != nil {
 		return verdict
+	}
+	if err != nil && s.timedOut.Load() {
+		return &net.OpError{Op: "read", Net: "tcp", Addr: s.RemoteAddr(), Err: os.ErrDeadlineExceeded}
 	}
 	return err
 }

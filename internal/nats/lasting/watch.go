@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,9 @@ import (
 type Watch struct {
 	options *nats.Options
 	current atomic.Pointer[socket] // the last one that has logged in
+
+	mu    sync.Mutex
+	tried map[string]bool // the addresses of the first connect
 }
 
 // Watched is a [nats.CustomDialer] that opens its sockets through a [Watch].
@@ -26,7 +30,7 @@ type Watched interface{ Watch() *Watch }
 // NewWatch returns the watch for a connection that is about to be made. It moves silent servers to the end of the list, because each
 // would cost the whole timeout.
 func NewWatch(o *nats.Options) *Watch {
-	w := &Watch{options: o}
+	w := &Watch{options: o, tried: map[string]bool{}}
 	isSilent := func(url string) bool { return silent.has(greeting.Address(url)) }
 	if !w.judges() || o.NoRandomize || !slices.ContainsFunc(o.Servers, isSilent) {
 		return w
@@ -71,22 +75,35 @@ func (w *Watch) Over(dial DialFunc) DialFunc {
 			return nil, err
 		}
 		s := &socket{Conn: conn, watch: w, address: address, opened: began}
-		s.mute = time.AfterFunc(wait, func() { _ = conn.Close() }) // the read reports it
+		s.mute = time.AfterFunc(wait, func() {
+			s.timedOut.Store(true)
+			_ = conn.Close() // the read reports it
+		})
 		return s, nil
 	}
 }
 
 // greetingWait returns how long a server may take to send its first byte. Usually the caller's timeout comes first, but nats.go has none
-// for WebSocket. After a silence the wait is shorter, because the list may have the silent server under a second address. It then grows with
-// the outage, in case all servers are slow.
+// for WebSocket. The wait is short while a first connect has other servers to try. It is short after a silence too, because the list may
+// have the silent server under a second address; then it grows with the outage, in case all servers are slow.
 func (w *Watch) greetingWait(address string) time.Duration {
-	const least, partOfOutage = 3 * time.Second, 4
+	const short, partOfOutage = 2 * time.Second, 4
 	usual := 2 * cmp.Or(w.options.Timeout, nats.DefaultTimeout)
-	last := w.current.Load()
-	if last == nil || last.verdict.Load() == nil && !silent.has(address) {
-		return usual
+	switch last := w.current.Load(); {
+	case last == nil && w.hasOthers(address):
+		return min(usual, short)
+	case last != nil && (last.verdict.Load() != nil || silent.has(address)):
+		return min(usual, max(short, time.Since(last.silence().Since)/partOfOutage))
 	}
-	return min(usual, max(least, time.Since(last.silence().Since)/partOfOutage))
+	return usual
+}
+
+// hasOthers reports whether servers are left to try after an address.
+func (w *Watch) hasOthers(address string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.tried[address] = true
+	return len(w.tried) < len(w.options.Servers)
 }
 
 // dialDirectly picks another of a name's addresses after a silence. A frozen server still accepts connections, so the first address would

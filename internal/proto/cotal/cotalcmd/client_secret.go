@@ -77,12 +77,14 @@ func refused(err error) bool {
 }
 
 // stay calls use with a connection. If that ends for its credential, as after a change of grants, it calls use with a new one if there is
-// another: a new file, or one that a secret fetches. After the first time, use is also repeated if it fails before it has called ready. Once
-// it has been ready, the end of ctx is no error.
+// another: a new file, or one that a secret fetches. After the first time, use is also repeated if it fails before it has called ready. The
+// first time, it is repeated only during an outage. Once it has been ready, the end of ctx is no error.
 func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use func(conn *cotal.Conn, ready func()) error, options ...cotal.Option) error {
 	var self ep.Caller // set once use has been ready
 	var ended error    // why the last file was refused
 	var last []byte    // that file
+	began := time.Now()
+	outage := false
 	options = append([]cotal.Option{cotal.Patient(), warnOfOutage(warn), warnOfPause(warn)}, options...)
 	for pause, warned := retry.NewBackoff(100*time.Millisecond, 2*time.Second), ""; ; {
 		text, err := f.read()
@@ -104,13 +106,15 @@ func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use
 			}
 			conn.Close()
 		}
+		outage = outage || looksLikeOutage(err)
+		waitsAtStart := outage && !a.Given["timeout"] && ctx.Err() == nil && time.Since(began) < longestOutage
 		switch {
 		case ctx.Err() != nil && self.Valid():
 			return nil
 		case ready && refused(err):
 			ended, last = err, text
 			continue
-		case err == nil || ready || !self.Valid() || !worthRetrying(err, isSecret(text)):
+		case err == nil || ready || !self.Valid() && !waitsAtStart || !worthRetrying(err, isSecret(text)):
 			return clientError(err)
 		case err.Error() != warned:
 			warned = err.Error()
@@ -120,6 +124,18 @@ func (f clientFlags) stay(ctx context.Context, a *app.App, warn func(error), use
 			return nil
 		}
 	}
+}
+
+// longestOutage is how long the loss of one server can stop a space.
+const longestOutage = 45 * time.Second
+
+// looksLikeOutage tells a request that got no answer, or a plane that restarts, from a space that does not run.
+func looksLikeOutage(err error) bool {
+	if failure, ok := errors.AsType[*api.Error](err); ok {
+		return failure.Code == api.Unavailable
+	}
+	failure, ok := errors.AsType[*cotal.Error](err)
+	return ok && failure.Code == ep.DeadlineExceeded
 }
 
 func warnOfPause(warn func(error)) cotal.Option {

@@ -7,7 +7,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
-	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 // metrics are the services' metrics. A client cannot choose the value of any label.
@@ -37,5 +36,5 @@ func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz. A standby copy reports ready too, so that a rolling update can proceed.
 func (p *Process) Endpoints() http.Handler {
-	return daemon.Probes(daemon.WithRuntime(p.metrics.registry), func() bool { return true }, p.Ready, lasting.Silent)
+	return daemon.Probes(daemon.WithRuntime(p.metrics.registry), func() bool { return true }, p.Ready, p.causes)
 }

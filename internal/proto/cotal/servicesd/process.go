@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -58,7 +59,7 @@ type Process struct {
 	// own is an incarnation in which no other copy can work, so this copy may use it without a takeover.
 	own    *ep.Incarnation
 	proved bool
-	warned string // the last reason for not working
+	warned atomic.Pointer[string] // the last reason for not working
 }
 
 // ErrRestart is the cause with which to end [Process.Run] if another Process will take its place. The lease is then kept.
@@ -88,7 +89,7 @@ func (p *Process) Run(ctx context.Context) error {
 		err := p.serveTerm(ctx)
 		if p.state.Swap(starting) != starting {
 			pause.Reset()
-			p.warned = ""
+			p.warned.Store(nil)
 		}
 		if ctx.Err() != nil {
 			p.config.Log.Info("stopped")
@@ -103,15 +104,23 @@ func (p *Process) Run(ctx context.Context) error {
 
 // warn logs why this copy does not work, unless that has not changed.
 func (p *Process) warn(reason error) {
-	if reason.Error() == p.warned {
+	text := reason.Error()
+	if last := p.warned.Swap(&text); last != nil && *last == text {
 		return
 	}
-	p.warned = reason.Error()
-	attrs := []any{"reason", p.warned}
+	attrs := []any{"reason", text}
 	if failure, ok := errors.AsType[*api.Error](reason); ok && failure.Hint != "" {
 		attrs = append(attrs, "hint", failure.Hint)
 	}
 	p.config.Log.Warn("not working", attrs...)
+}
+
+// causes tells a probe why this copy is not ready.
+func (p *Process) causes() []string {
+	if reason := p.warned.Load(); reason != nil {
+		return append(lasting.Silent(), *reason)
+	}
+	return lasting.Silent()
 }
 
 // refusal returns the fatal error for err, or nil if the process should retry.

@@ -104,13 +104,18 @@ func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, erro
 		return nil, err
 	}
 	id, fetched, log := rand.Text(), time.Now(), l.Log.With("connection", login.Profile)
+	failing := false
 	user := func() (string, string) { // nats.go never calls this concurrently
 		if time.Since(fetched) > freshFor {
 			ctx, cancel := context.WithTimeout(context.Background(), loginWait)
 			defer cancel()
-			if fresh, err := l.bearer(ctx, login); err == nil { // otherwise keep the old login token, which another callout may still admit
+			fresh, err := l.bearer(ctx, login)
+			if err == nil { // otherwise keep the old login token, which another callout may still admit
 				bearer.Token, fetched = fresh.Token, time.Now()
+			} else if !failing && login.Profile == "supervisor" {
+				log.Warn("cannot log in again yet", "error", err)
 			}
+			failing = err != nil
 		}
 		return id, bearer.Token
 	}
