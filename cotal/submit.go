@@ -34,6 +34,7 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	} else if c.Class != wire.ClassJournal {
 		return nil, declined(ep.ClassMismatch, "%s is ephemeral: call it instead of submitting it", command)
 	}
+	mayRepeat := call.ID != "" || call.GoalID != ""
 	if call.Rail, call.ID = ep.Journal, cmp.Or(call.ID, call.GoalID, rand.Text()); c.Action {
 		call.GoalID = cmp.Or(call.GoalID, call.ID)
 	}
@@ -53,6 +54,8 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	s := e.follow(call.ID, call.GoalID) // subscribe before the goal can start
 	if err = e.conn.appendSubmission(ctx, a, body); err == nil {
 		err = s.awaitDecision(ctx, fingerprint)
+	} else if failure, ok := errors.AsType[*Error](err); ok && mayRepeat && failure.Code == ep.Unavailable {
+		failure.Outcome = ep.Unknown // an earlier submission with that id may have run
 	}
 	if err != nil {
 		s.Close()

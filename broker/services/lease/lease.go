@@ -67,6 +67,12 @@ func (l *Lease) write(ctx context.Context, nc *nats.Conn, released ep.Incarnatio
 		return err
 	}
 	revision, err := l.bucket(nc).Update(ctx, key, value, over)
+	if errors.Is(err, store.ErrLost) { // on a slow link the write is sent twice, and loses against itself
+		if now, at, unread := l.read(ctx, nc); unread == nil && now == (row{l.Holder, released}) && at > over {
+			revision = at
+			err = nil
+		}
+	}
 	if err == nil {
 		l.revision = revision
 	}

@@ -1,7 +1,7 @@
 // Package lasting is the one definition of a long-lived connection: how it pings, when it leaves a silent server, and how it reconnects.
 //
 // Start at [Options]. watch.go puts a socket (socket.go) under each connection, silent.go remembers the servers that have failed one, and
-// pings.go lets many connections share their pings.
+// detour.go where the others went. pings.go lets many connections share their pings.
 package lasting
 
 import (

@@ -44,7 +44,7 @@ type socket struct {
 
 // SetDeadline implements net.Conn. nats.go sets a deadline for the login, and clears it afterwards.
 func (s *socket) SetDeadline(t time.Time) error {
-	s.ready.Store(t.IsZero() && s.watch.current.Load() != s)
+	s.ready.Store(t.IsZero() && s.heard.Load() != 0 && s.watch.current.Load() != s)
 	return s.Conn.SetDeadline(t)
 }
 
@@ -68,6 +68,7 @@ func (s *socket) Write(p []byte) (written int, err error) {
 	if s.ready.Swap(false) {
 		s.watch.current.Store(s)
 		silent.forget(s.address)
+		s.noteAlive()
 		judged.Store(s, nil)
 		s.judge(s.heard.Load(), 0)
 	}
@@ -110,6 +111,7 @@ func (s *socket) judge(heard int64, quiet int) {
 		case s.closed.Load():
 			judged.Delete(s)
 		case now != heard || slowLink:
+			s.noteAlive()
 			s.judge(now, 0)
 		case quiet+1 < quietIntervals:
 			s.judge(now, quiet+1)

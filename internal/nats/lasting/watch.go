@@ -64,23 +64,32 @@ func (w *Watch) Over(dial DialFunc) DialFunc {
 	if dial == nil {
 		dial = dialDirectly
 	}
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		began := time.Now()
-		wait := w.greetingWait(address)
-		ctx, cancel := context.WithTimeout(ctx, wait)
-		defer cancel()
-		conn, err := dial(ctx, network, address)
-		if err != nil {
-			silent.noteMute(address, began)
-			return nil, err
+	return func(ctx context.Context, network, address string) (conn net.Conn, err error) {
+		for _, candidate := range w.candidates(address) {
+			if conn, err = w.open(ctx, dial, network, candidate); err == nil {
+				break
+			}
 		}
-		s := &socket{Conn: conn, watch: w, address: address, opened: began}
-		s.mute = time.AfterFunc(wait, func() {
-			s.timedOut.Store(true)
-			_ = conn.Close() // the read reports it
-		})
-		return s, nil
+		return conn, err
 	}
+}
+
+func (w *Watch) open(ctx context.Context, dial DialFunc, network, address string) (net.Conn, error) {
+	began := time.Now()
+	wait := w.greetingWait(address)
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	conn, err := dial(ctx, network, address)
+	if err != nil {
+		silent.noteMute(address, began)
+		return nil, err
+	}
+	s := &socket{Conn: conn, watch: w, address: address, opened: began}
+	s.mute = time.AfterFunc(wait, func() {
+		s.timedOut.Store(true)
+		_ = conn.Close() // the read reports it
+	})
+	return s, nil
 }
 
 // greetingWait returns how long a server may take to send its first byte. Usually the caller's timeout comes first, but nats.go has none

@@ -203,6 +203,7 @@ func killedOnAnotherMachine(t *testing.T, m *team) {
 
 // frozenPastItsLease stops a job while its push is on the way. The push arrives after a newer one, and undoes that on the server.
 func frozenPastItsLease(t *testing.T, m *team) {
+	m.settings = "ping_interval: \"2m\"\n" // the default; otherwise the server drops the job with its push
 	c, h := m.beginWithCredentials("stays", "first", "second")
 	c.commit(policy("stays", "second"))
 	other, second := m.clone(), must.Get(os.ReadFile(c.path("creds/web.second.creds")))

@@ -35,6 +35,7 @@ type team struct {
 	location  string   // of the state
 	env       []string // of every command; a later entry wins
 	serverURL string   // after startServer
+	settings  string   // added to the server's configuration
 
 	mu  sync.Mutex
 	log bytes.Buffer // the output of all commands
@@ -172,6 +173,7 @@ func (m *team) begin(users ...string) *clone {
 	c := m.clone()
 	c.sh(0, fmt.Sprintf("cotalctl state init %s --recipient %s; cotalctl broker config --listen 127.0.0.1:%d --store %s > %s",
 		m.location, recipient, port, filepath.Join(m.root, "server"), config))
+	write(m.t, config, string(must.Get(os.ReadFile(config)))+m.settings)
 	m.startServer(config, port)
 	c.commit(policy(users...))
 	c.sh(0, "cotalctl apply policy.yaml --yes --server "+m.serverURL)

@@ -92,6 +92,10 @@ func (c *CallCmd) runOn(a *app.App, conn *cotal.Conn, chain ep.Chain, args any) 
 	if err == nil && c.Instance != "" && !ep.ValidUID(c.Instance) {
 		c.Instance, err = e.InstanceID(ctx, c.Instance)
 	}
+	mayRepeat := c.ID+c.Follow+c.Cancel != ""
+	if failure, ok := errors.AsType[*cotal.Error](err); ok && mayRepeat && failure.Code == ep.Unavailable {
+		failure.Outcome = ep.Unknown // an earlier call with that id may have run
+	}
 	switch {
 	case err != nil:
 		return c.end(a, nil, err)

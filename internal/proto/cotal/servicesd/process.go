@@ -54,7 +54,8 @@ type Process struct {
 	config  Config
 	lease   lease.Lease
 	metrics metrics
-	state   atomic.Value // one of the states below
+	state   atomic.Value         // one of the states below
+	term    atomic.Pointer[term] // the last one
 
 	// own is an incarnation in which no other copy can work, so this copy may use it without a takeover.
 	own    *ep.Incarnation
@@ -79,8 +80,8 @@ func New(c Config) *Process {
 // Working reports whether this is the active copy of the services, not a standby.
 func (p *Process) Working() bool { return p.state.Load() == working }
 
-// Ready reports whether this copy is working, or is waiting for another copy's lease.
-func (p *Process) Ready() bool { return p.state.Load() != starting }
+// Ready reports whether this copy is working or is waiting for another copy's lease, and has all its connections.
+func (p *Process) Ready() bool { return p.state.Load() != starting && p.term.Load().connected() }
 
 // Run waits for the lease and works until ctx ends, and then stops cleanly. It waits indefinitely for an unreachable plane or server. It
 // fails only if retrying cannot help.

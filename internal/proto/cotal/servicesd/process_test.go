@@ -73,6 +73,16 @@ func TestReplacementNeedsTheLease(t *testing.T) {
 	}
 }
 
+func TestACopyWithoutItsConnectionsIsNotReady(t *testing.T) {
+	t.Parallel()
+	s := New(t, Options{Topology: "single"})
+	breaker := NewBreaker()
+	p, _ := start(t, s.Copy(breaker.Option()))
+	breaker.KillBefore(1)
+	<-breaker.Tripped()
+	Await(t, "the copy to be unready", func() bool { return !p.Ready() })
+}
+
 func TestLogins(t *testing.T) {
 	t.Parallel()
 	s, ctx := New(t, Options{}), t.Context()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -43,6 +44,9 @@ type term struct {
 	config Config
 	ctx    context.Context // ends when the incarnation is superseded or the lease is lost
 	end    context.CancelCauseFunc
+
+	mu    sync.Mutex
+	conns []*nats.Conn // all that may be open
 }
 
 // Env returns the [duty.Env] for one incarnation of the services, without taking the lease. It calls superseded when a login is refused
@@ -58,12 +62,35 @@ func (p *Process) beginTerm(ctx context.Context, joined api.Services) (_ *term, 
 	t := &term{Incarnation: joined.Incarnation, config: p.config}
 	t.ctx, t.end = context.WithCancelCause(ctx)
 	t.env = Env(p.config, joined, t.end)
+	open := t.env.Connect
+	t.env.Connect = func(ctx context.Context, login duty.Login) (*nats.Conn, error) {
+		nc, err := open(ctx, login)
+		if err == nil {
+			t.add(nc)
+		}
+		return nc, err
+	}
 	t.env.Count = func(service, result string) { p.metrics.work.WithLabelValues(service, result).Inc() }
 	if t.supervisor, err = t.env.Connect(t.ctx, duty.Login{Profile: "supervisor", Account: duty.InAuthority}); err != nil {
 		t.end(err)
 		return nil, err
 	}
+	p.term.Store(t)
 	return t, nil
+}
+
+func (t *term) add(nc *nats.Conn) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.conns = append(slices.DeleteFunc(t.conns, (*nats.Conn).IsClosed), nc)
+}
+
+// connected reports whether no connection is waiting for a server, or for a login.
+func (t *term) connected() bool {
+	t.mu.Lock()
+	conns := slices.Clone(t.conns)
+	t.mu.Unlock()
+	return !slices.ContainsFunc(conns, func(nc *nats.Conn) bool { return !nc.IsConnected() && !nc.IsClosed() })
 }
 
 func (t *term) close() {

@@ -1,0 +1,60 @@
+package lasting
+
+import (
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/nats/greeting"
+)
+
+// detourLife is how long a detour is used after its last sign of life. It covers the restart of a plane.
+const detourLife = time.Minute
+
+// detours has a detour for the one address that a process was given. A connection learns the other servers when it logs in, and moves to
+// them. A later connection would know only that address.
+var detours sync.Map
+
+type detour struct {
+	address string
+	heard   time.Time
+	first   bool // the given address is silent, so do not wait for it
+}
+
+// only returns the address of a connection that was given only one.
+func (w *Watch) only() (address string, ok bool) {
+	if len(w.options.Servers) != 1 {
+		return "", false
+	}
+	return greeting.Address(w.options.Servers[0]), true
+}
+
+// noteAlive is for a socket that has logged in, and whose server answers.
+func (s *socket) noteAlive() {
+	given, single := s.watch.only()
+	if !single || given == s.address {
+		return
+	}
+	earlier, _ := detourOf(given)
+	detours.Store(given, detour{s.address, time.Now(), earlier.first || silent.has(given)})
+}
+
+func detourOf(given string) (d detour, ok bool) {
+	found, _ := detours.Load(given)
+	if d, ok = found.(detour); !ok || time.Since(d.heard) > detourLife {
+		return detour{}, false
+	}
+	return d, true
+}
+
+// candidates returns the addresses to dial in place of one, in order. A certificate must still have the given name.
+func (w *Watch) candidates(address string) []string {
+	given, single := w.only()
+	d, known := detourOf(given)
+	switch {
+	case !single || given != address || !known || w.current.Load() != nil || silent.has(d.address):
+		return []string{address}
+	case d.first:
+		return []string{d.address, address}
+	}
+	return []string{address, d.address}
+}
