@@ -135,29 +135,35 @@ func (s *Shares) Pace(name string, now time.Time) time.Duration {
 	if owed == 0 {
 		return 0
 	}
-	fades := s.excess(own, now)
-	if fades > 0 {
-		own.yields = now.Add(owed)
+	fades, lastOther := s.excess(own, now)
+	if fades == 0 {
+		return 0
 	}
+	owed = max(0, min(owed, lastOther.Add(LongestPause).Sub(now))) // turns are not saved up
+	own.yields = now.Add(owed)
 	return min(fades, owed)
 }
 
-// excess returns how long the cost of a sender takes to fade below that of a flood.
-func (s *Shares) excess(own *sender, now time.Time) time.Duration {
+// excess returns how long the cost of a sender takes to fade below that of a flood. If it floods, it also returns when another has last sent.
+func (s *Shares) excess(own *sender, now time.Time) (fades time.Duration, lastOther time.Time) {
 	cost := own.cost.At(now, costHalfLife)
 	if cost < leastFlood {
-		return 0
+		return 0, lastOther
 	}
 	var others []float64
 	for _, other := range s.senders {
-		if other != own && now.Sub(other.cost.at) <= activeTime {
-			others = append(others, other.cost.At(now, costHalfLife))
+		if other == own || now.Sub(other.cost.at) > activeTime {
+			continue
+		}
+		others = append(others, other.cost.At(now, costHalfLife))
+		if other.cost.at.After(lastOther) {
+			lastOther = other.cost.at
 		}
 	}
 	if len(others) == 0 {
-		return 0
+		return 0, lastOther
 	}
 	slices.Sort(others)
 	limit := max(leastFlood, floodRatio*others[(len(others)-1)/2])
-	return time.Duration(math.Log2(max(cost/limit, 1)) * float64(costHalfLife))
+	return time.Duration(math.Log2(max(cost/limit, 1)) * float64(costHalfLife)), lastOther
 }

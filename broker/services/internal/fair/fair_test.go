@@ -36,3 +36,17 @@ func TestPace(t *testing.T) {
 		}
 	}
 }
+
+func TestTurnsAreNotSavedUp(t *testing.T) {
+	for idle, want := range map[time.Duration]time.Duration{0: turn, 5 * time.Second: 0} {
+		shares := New(nil)
+		now := time.Unix(1e9, 0)
+		for range 10 {
+			shares.Charge("bot", time.Second, now)
+		}
+		shares.Charge("ann", time.Millisecond, now)
+		if got := shares.Pace("bot", now.Add(idle)); got != want {
+			t.Errorf("%v after another's message: got a pause of %v, want %v", idle, got, want)
+		}
+	}
+}

@@ -37,12 +37,8 @@ func TestCluster(t *testing.T) {
 			}
 			for c := range js.ConsumersInfo(s.Config.Name) {
 				consumers++
-				want := 2
-				if strings.HasPrefix(c.Name, "dm_") { // dlv_ has the replicas of its stream, as interest retention requires
-					want = 0
-				}
-				if c.Cluster == nil || len(c.Cluster.Replicas) != want {
-					t.Errorf("consumer %s/%s: cluster %+v, want %d replicas beside its leader", s.Config.Name, c.Name, c.Cluster, want)
+				if c.Cluster == nil || len(c.Cluster.Replicas) != 2 {
+					t.Errorf("consumer %s/%s: cluster %+v, want 2 replicas beside its leader", s.Config.Name, c.Name, c.Cluster)
 				}
 			}
 		}

@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	readyWait = time.Minute // how long each part may take to start
-	readyPoll = 10 * time.Millisecond
+	readyWait    = time.Minute      // how long each part may keep failing at its start
+	longestStart = 10 * time.Minute // of a part that is slow, and does not fail
+	readyPoll    = 10 * time.Millisecond
 )
 
 // Parts describes evictor, plane and services of a space.
@@ -77,8 +78,9 @@ func (p Parts) Serve(ctx context.Context, ready func(*Space)) (err error) {
 	return err
 }
 
-// run starts a part in the background, registers its stop function, and returns when the part is ready.
-func (s *Space) run(part func(context.Context) error, ready func() bool) error {
+// run starts a part in the background, registers its stop function, and returns when the part is ready. failed says when it has
+// last failed. Giving up on a slow takeover would only begin it again.
+func (s *Space) run(part func(context.Context) error, ready func() bool, failed func() time.Time) error {
 	ctx, stop := context.WithCancelCause(context.Background())
 	ended := make(chan struct{})
 	go func() {
@@ -96,7 +98,7 @@ func (s *Space) run(part func(context.Context) error, ready func() bool) error {
 		return nil
 	})
 	for began := time.Now(); !ready() && retry.Sleep(s.life, readyPoll) == nil; {
-		if time.Since(began) > readyWait {
+		if failed().Sub(began) > readyWait || time.Since(began) > longestStart {
 			return exit.Failed(errors.New("the space did not become ready in time"), "the log above has the cause")
 		}
 	}
@@ -125,7 +127,7 @@ func (s *Space) startEvictor() (err error) {
 	if err != nil {
 		return err
 	}
-	return s.run(func(ctx context.Context) error { return s.evictor.Run(ctx, at.Server) }, s.evictor.Ready)
+	return s.run(func(ctx context.Context) error { return s.evictor.Run(ctx, at.Server) }, s.evictor.Ready, time.Now)
 }
 
 func (s *Space) startPlane() (err error) {
@@ -135,12 +137,12 @@ func (s *Space) startPlane() (err error) {
 		return err
 	}
 	s.stops = append(s.stops, s.Plane.Close)
-	return s.run(s.Plane.Wait, func() bool { return true })
+	return s.run(s.Plane.Wait, func() bool { return true }, time.Now)
 }
 
 func (s *Space) startServices() error {
 	at := s.parts.Plane.Space
 	s.services = servicesd.New(servicesd.Config{Plane: api.Operator(at.Dir, at.Name), Options: at.Options, Holder: s.parts.Holder, Renew: s.parts.renew,
 		Services: s.parts.Services, Own: s.parts.Own, Registered: s.Plane.Registered, TakingOver: s.parts.paused, Log: s.log("services")})
-	return s.run(s.services.Run, s.services.Ready)
+	return s.run(s.services.Run, s.services.Ready, s.services.LastFailure)
 }

@@ -60,7 +60,12 @@ type Process struct {
 	// own is an incarnation in which no other copy can work, so this copy may use it without a takeover.
 	own    *ep.Incarnation
 	proved bool
-	warned atomic.Pointer[string] // the last reason for not working
+	warned atomic.Pointer[setback] // nil once the copy has worked or waited again
+}
+
+type setback struct {
+	reason string
+	at     time.Time
 }
 
 // ErrRestart is the cause with which to end [Process.Run] if another Process will take its place. The lease is then kept.
@@ -106,7 +111,7 @@ func (p *Process) Run(ctx context.Context) error {
 // warn logs why this copy does not work, unless that has not changed.
 func (p *Process) warn(reason error) {
 	text := reason.Error()
-	if last := p.warned.Swap(&text); last != nil && *last == text {
+	if last := p.warned.Swap(&setback{text, time.Now()}); last != nil && last.reason == text {
 		return
 	}
 	attrs := []any{"reason", text}
@@ -116,10 +121,13 @@ func (p *Process) warn(reason error) {
 	p.config.Log.Warn("not working", attrs...)
 }
 
+// LastFailure returns when an attempt to start has last failed, or the zero time.
+func (p *Process) LastFailure() time.Time { return cmp.Or(p.warned.Load(), &setback{}).at }
+
 // causes tells a probe why this copy is not ready.
 func (p *Process) causes() []string {
-	if reason := p.warned.Load(); reason != nil {
-		return append(lasting.Silent(), *reason)
+	if last := p.warned.Load(); last != nil {
+		return append(lasting.Silent(), last.reason)
 	}
 	return lasting.Silent()
 }

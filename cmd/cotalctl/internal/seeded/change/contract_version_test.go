@@ -165,9 +165,6 @@ func (v contractVersion) edit(file, text string) string {
 		text = strings.Replace(text, "\nstreams:\n", "\nstreams:\n"+contractNotesStream, 1)
 		text = strings.Replace(text, "\nconsumers:\n", "\nconsumers:\n"+contractNotesDurable, 1)
 	}
-	if file == contractResources && v[contractPart{"store", "DM", "retention"}] != "" {
-		text = strings.Replace(text, "\n    replicas: 1", "\n", 1) // of dmD, which may state it only with retention limits
-	}
 	for _, part := range v.parts() {
 		switch {
 		case part.kind == "store" && file == contractResources:
