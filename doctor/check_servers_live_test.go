@@ -25,8 +25,14 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
+
+func quickPings(o *server.Options) {
+	o.PingInterval = keydir.ClusterPingInterval
+	o.MaxPingsOut = keydir.ClusterPingMax
+}
 
 // only edits the options of one server.
 func only(name string, edit func(*server.Options)) func(*server.Options) {
@@ -98,7 +104,7 @@ func TestSettingsOfRealServers(t *testing.T) {
 		{"certificate", func(o *server.Options) { o.TLSConfig, o.TLSTimeout = secure, 2 }, shut, []string{"fail D016 n2"}, []string{"D020 -"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			servers := natstest.StartCluster(t, 3, only("n2", tt.edit))
+			servers := natstest.StartCluster(t, 3, quickPings, only("n2", tt.edit))
 			snap := gather(t, doctorUser(t, servers[0]), doctor.Options{Timeout: time.Minute, Servers: 3, Identify: true, TLS: trusting})
 			r := doctor.Judge(snap, floors, three(tt.expect))
 			if diff := cmp.Diff(tt.want, brief(r)); diff != "" {

@@ -211,7 +211,7 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 		if err := p.records(ctx); err != nil {
 			return nil, err
 		}
-		p.actions = slices.Concat(p.replicated, p.actions) // first, so that they grow with their stream
+		p.actions = append(p.actions, p.replicated...)
 		p.addTo(plan)
 	}
 	RefuseTwins(plan)

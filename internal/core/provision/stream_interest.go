@@ -50,7 +50,7 @@ func (p *planner) inheritReplicas(ctx context.Context, stream string, next resou
 // replicateDurables plans the stream's replicas for the durables of lifecycles that an earlier contract has given fewer.
 func (p *planner) replicateDurables(ctx context.Context, r *contract.Resource, declared resources.Config) error {
 	want := resources.Number(declared[replicas])
-	if want <= 1 || declared["retention"] != "limits" {
+	if want <= 1 || declared["retention"] != "limits" || p.space.Observe == nil {
 		return nil
 	}
 	shape, err := resources.Declare(p.space.Contract, p.space.Topology, p.space.Name, p.space.Replicas)
@@ -61,7 +61,7 @@ func (p *planner) replicateDurables(ctx context.Context, r *contract.Resource, d
 		return err
 	}
 	stream := declared["name"].(string)
-	durables, err := p.session.ConsumerInfos(ctx, p.account, stream)
+	durables, err := p.session.ObserveConsumers(ctx, p.account, stream)
 	if err != nil {
 		return err
 	}
