@@ -142,6 +142,7 @@ func (k check) run(c *cluster, paths []string) {
 	k.fault(c, affected)
 	violations := k.watch(c, affected)
 	for _, p := range affected {
+		p.balancer.delay.Store(0)
 		found := append(violations[p.path], p.wrongEffects()...)
 		named := strings.Contains(p.log(), "server "+c.servers[0].Name()+" at ")
 		if k.names && !named {
