@@ -13,7 +13,7 @@ import (
 var scenarios = []scenario{
 	{"kill", setup{servers: 3}, []check{stalledReplicas, deadServer, takeoverInOutage}},
 	{"freeze", setup{servers: 3, peerServer: 1, standby: true}, []check{silentServer}},
-	{"relay", setup{servers: 3, peerServer: 1}, []check{slowLink, cutLink}}, // after a cut, a process may bypass its relay
+	{"relay", setup{servers: 3, peerServer: 1}, []check{slowLink, cutLink}},            // after a cut, a process may bypass its relay
 	{"crash", setup{servers: 1, authTimeout: 11 * time.Second}, []check{slowTakeover}}, // the lease of the services lasts 10 s
 }
 
