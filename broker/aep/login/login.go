@@ -7,6 +7,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
 // Login is an accepted token and its NATS connection. All requests with that token share the Login.
@@ -88,7 +90,8 @@ func (l *Login) open(ctx context.Context, logins *Logins) error {
 		return err
 	}
 	l.Name = l.grant.Name
-	if l.conn, err = logins.config.Dial(ctx, l.options(key)...); err != nil {
+	dial := func(options ...nats.Option) (*nats.Conn, error) { return logins.config.Dial(ctx, options...) }
+	if l.conn, err = lasting.Through(dial, l.options(key)); err != nil {
 		return err
 	}
 	l.life, l.end = context.WithCancelCause(logins.life)

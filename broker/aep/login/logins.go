@@ -52,10 +52,10 @@ type Decide func(ctx context.Context, userKey string) (Grant, error)
 // Config describes the logins of an instance.
 type Config struct {
 	Bearer    func(token string) Decide
-	Anonymous Decide                                                    // decides local requests without a token; nil refuses them
-	Dial      func(context.Context, ...nats.Option) (*nats.Conn, error) // a dialer of its own must come before these options
-	Logger    *slog.Logger                                              // may be nil
-	Count     func(result string)                                       // called with the result of each admission: "admitted", "refused" or "undecided"
+	Anonymous Decide // decides local requests without a token; nil refuses them
+	Dial      func(context.Context, ...nats.Option) (*nats.Conn, error)
+	Logger    *slog.Logger        // may be nil
+	Count     func(result string) // called with the result of each admission: "admitted", "refused" or "undecided"
 	Limits
 }
 

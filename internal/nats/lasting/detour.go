@@ -34,8 +34,24 @@ func (s *socket) noteAlive() {
 	if !single || given == s.address {
 		return
 	}
-	earlier, _ := detourOf(given)
-	detours.Store(given, detour{s.address, time.Now(), earlier.first || silent.has(given)})
+	d, _ := detourOf(given)
+	if d.address != s.address {
+		d = detour{address: s.address, first: silent.has(given)}
+	}
+	d.heard = time.Now()
+	detours.Store(given, d)
+}
+
+// noteFailure is for a socket that has not logged in. If that was a first connect, the next one begins with the other address. A detour can
+// fail for good, as when its certificate lacks the given name.
+func (w *Watch) noteFailure(address string, mute bool) {
+	given, _ := w.only()
+	d, known := detourOf(given)
+	onlyRefused := address == given && !mute
+	if known && w.current.Load() == nil && !onlyRefused {
+		d.first = address == given
+		detours.Store(given, d)
+	}
 }
 
 func detourOf(given string) (d detour, ok bool) {

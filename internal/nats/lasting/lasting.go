@@ -41,6 +41,23 @@ func Options(own ...nats.Option) []nats.Option {
 	return slices.Concat(usual, own, []nats.Option{addWatch})
 }
 
+// Through connects with a function of the library's user, which gets the result of [Options]. If it adds a dialer after them, no socket is
+// watched. It is then called again, and nats.go counts the pongs instead.
+func Through(dial func(...nats.Option) (*nats.Conn, error), options []nats.Option) (*nats.Conn, error) {
+	nc, err := dial(options...)
+	if err != nil {
+		return nil, err
+	}
+	_, watched := nc.Opts.CustomDialer.(Watched)
+	if watched || nc.Opts.MaxPingsOut != pingsOfWatched {
+		return nc, nil
+	}
+	nc.SetDisconnectErrHandler(nil)
+	nc.SetClosedHandler(nil)
+	nc.Close()
+	return dial(append(slices.Clip(options), nats.MaxPingsOutstanding(quietIntervals-1))...)
+}
+
 // UntilRefused is an option for a connection whose credential is not renewed. It closes once a server has refused that twice.
 func UntilRefused(o *nats.Options) error {
 	o.IgnoreAuthErrorAbort = false

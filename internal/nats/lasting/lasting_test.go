@@ -114,6 +114,27 @@ func TestLeavesASilentServer(t *testing.T) {
 	})
 }
 
+func TestLeavesASilentServerWithALaterDialer(t *testing.T) {
+	t.Parallel()
+	s := natstest.Start(t)
+	line := new(cable)
+	dial := func(options ...nats.Option) (*nats.Conn, error) {
+		return natstest.Dial(s.URL(), append(options, nats.SetCustomDialer(line))...)
+	}
+	note, cause := firstDisconnect()
+	options := lasting.Options(s.User(t, jwt.Permissions{}).Option(), connect.Quiet(), nats.PingInterval(interval), note)
+	nc := natstest.Must(lasting.Through(dial, options))(t)
+	t.Cleanup(nc.Close)
+	if got := nc.Opts.MaxPingsOut; got != nats.DefaultMaxPingOut {
+		t.Errorf("it waits for %d pongs, want %d", got, nats.DefaultMaxPingOut)
+	}
+	line.cuts.Add(1)
+	if err := cause(t); !errors.Is(err, nats.ErrStaleConnection) {
+		t.Errorf("got %v, want a stale connection", err)
+	}
+	natstest.Until(t, "the reconnect", nc.IsConnected)
+}
+
 // The control has the rule of nats.go, which also shows that a caller's options win.
 func TestStaysOnASlowLink(t *testing.T) {
 	t.Parallel()
@@ -168,6 +189,46 @@ func TestStartsBesideAFrozenServer(t *testing.T) {
 		t.Cleanup(func() { frozen.Close() })
 		natstest.OK(t, dial("nats://"+frozen.Addr().String()+","+s.URL(), nats.DontRandomize(), nats.Timeout(time.Hour)).Flush())
 	})
+}
+
+// The second login is known only to the given server, which stands for a certificate that only that server has.
+func TestLeavesADetourThatRefuses(t *testing.T) {
+	t.Parallel()
+	given, other := natstest.Start(t), natstest.Start(t)
+	login := func(s *natstest.Server) nats.Option { return s.User(t, jwt.Permissions{}).Option() }
+	connectAs := func(own ...nats.Option) (string, error) {
+		nc, err := natstest.Dial(given.URL(), lasting.Options(append(own, connect.Quiet(), nats.PingInterval(interval))...)...)
+		if err != nil {
+			return "", err
+		}
+		t.Cleanup(nc.Close)
+		return nc.ConnectedServerId(), nc.Flush()
+	}
+	line := new(cable)
+	note, cause := firstDisconnect()
+	var users [2]nats.Options
+	natstest.OK(t, errors.Join(login(given)(&users[0]), login(other)(&users[1])))
+	var at atomic.Int64
+	present := func() (string, error) { return users[at.Load()].UserJWT() }
+	sign := func(nonce []byte) ([]byte, error) { return users[at.Load()].SignatureCB(nonce) }
+	moving := lasting.Options(nats.UserJWT(present, sign), nats.SetCustomDialer(line), nats.PingInterval(interval), connect.Quiet(), note)
+	nc := natstest.Must(natstest.Dial(given.URL(), moving...))(t)
+	t.Cleanup(nc.Close)
+	natstest.OK(t, errors.Join(nc.Flush(), nc.SetServerPool([]string{other.URL()})))
+	at.Store(1)
+	line.cuts.Add(1)
+	t.Log(cause(t))
+	natstest.Until(t, "the move", func() bool { return nc.ConnectedServerId() == other.ID() && nc.Flush() == nil })
+
+	if id, err := connectAs(login(other)); err != nil || id != other.ID() {
+		t.Fatalf("got %v, want a connection by the detour", err)
+	}
+	if _, err := connectAs(login(given)); !errors.Is(err, nats.ErrAuthorization) {
+		t.Fatalf("got %v, want the refusal of the detour", err)
+	}
+	if id, err := connectAs(login(given)); err != nil || id != given.ID() {
+		t.Errorf("got %v, want a connection to the given server", err)
+	}
 }
 
 func TestPingsFindASilentServerForAll(t *testing.T) {

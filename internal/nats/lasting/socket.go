@@ -63,9 +63,9 @@ func (s *socket) Read(p []byte) (int, error) {
 	return n, s.explained(err)
 }
 
-// Write implements net.Conn. The first write after the login shows that it has succeeded.
+// Write implements net.Conn. The first data after the login shows that it has succeeded. After a refusal, nats.go flushes nothing.
 func (s *socket) Write(p []byte) (written int, err error) {
-	if s.ready.Swap(false) {
+	if len(p) > 0 && s.ready.Swap(false) {
 		s.watch.current.Store(s)
 		silent.forget(s.address)
 		s.noteAlive()
@@ -86,7 +86,9 @@ func (s *socket) Write(p []byte) (written int, err error) {
 
 // Close implements net.Conn.
 func (s *socket) Close() error {
-	s.closed.Store(true)
+	if !s.closed.Swap(true) && s.watch.current.Load() != s {
+		s.watch.noteFailure(s.address, s.heard.Load() == 0)
+	}
 	s.mute.Stop()
 	return s.Conn.Close()
 }

@@ -82,6 +82,7 @@ func (w *Watch) open(ctx context.Context, dial DialFunc, network, address string
 	conn, err := dial(ctx, network, address)
 	if err != nil {
 		silent.noteMute(address, began)
+		w.noteFailure(address, true)
 		return nil, err
 	}
 	s := &socket{Conn: conn, watch: w, address: address, opened: began}
