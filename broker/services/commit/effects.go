@@ -8,8 +8,9 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// A claim lasts claimMs, and is renewed once less than renewMs are left. It expires before JetStream redelivers the work (ack_wait).
-const claimMs, renewMs = 45_000, 30_000
+// A claim lasts claimMs, and is renewed once less than renewMs are left. It expires before JetStream redelivers the work (ack_wait). A run
+// keeps it every 10 s, so it always outlasts the 45 s for which a lost server can stop the services.
+const claimMs, renewMs = 58_000, 55_000
 
 func isAction(d *ep.Decision) bool { return d.Request.GoalID != "" }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -19,7 +20,7 @@ import (
 
 func TestSettle(t *testing.T) {
 	shared(t, map[string]func(*testing.T, *world){"foreign": testForeign, "fires": testFires, "damage": testDamage,
-		"answer ids": testAnswerIDs})
+		"answer ids": testAnswerIDs, "claim": testClaimOutlastsAnOutage})
 }
 
 // settler returns a function that calls settle directly, as a program in another language would.
@@ -84,6 +85,23 @@ func testForeign(t *testing.T, w *world) {
 	effect := cotaltest.Must(settle(w.step(ep.StepFinish, note.ID)))(t).Effect
 	equal(t, &ep.Effect{V: 1, ID: note.ID, Fingerprint: note.Decision.Fingerprint, Caller: w.alice.Self(), SourceSeq: note.Decision.SourceSeq,
 		TS: effect.TS, Outcome: "ran"}, effect)
+}
+
+// The outage may begin just before the next keep.
+func testClaimOutlastsAnOutage(t *testing.T, w *world) {
+	const keepEvery, outage = 10 * time.Second, 45 * time.Second
+	settle := w.settler(w.creds)
+	step := with(w.step(ep.StepClaim, w.submit("build", 1).ID), func(s *ep.Settle) { s.Run = "one" })
+	first := cotaltest.Must(settle(step))(t).Claim.Until
+	step.Step = ep.StepKeep
+	cotaltest.Await(t, "a renewal", func() bool {
+		asked := time.Now()
+		until := cotaltest.Must(settle(step))(t).Claim.Until
+		if left := time.UnixMilli(until + 1).Sub(asked); left < keepEvery+outage {
+			t.Fatalf("the claim has %v left after a keep", left)
+		}
+		return until > first
+	})
 }
 
 func testFires(t *testing.T, w *world) {

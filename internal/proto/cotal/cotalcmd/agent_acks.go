@@ -75,8 +75,9 @@ func (r *agentRun) hold(m *cotal.Message, ref uint64) {
 	delete(r.held, ref-maxHeld)
 }
 
-// keepEvery is how often the broker is told that a task is still in progress. It gives the task to another holder after a minute.
-const keepEvery = 20 * time.Second
+// keepEvery is how often the broker is told that a task is still in progress. It gives the task to another holder after a minute, and
+// that must have room for an outage and for one interval on each side of it.
+const keepEvery = (time.Minute - longestOutage) / 3
 
 // keepTasks keeps the tasks that the program has not answered yet.
 func (r *agentRun) keepTasks(ctx context.Context, conn *cotal.Conn) {
