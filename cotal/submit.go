@@ -34,7 +34,7 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	} else if c.Class != wire.ClassJournal {
 		return nil, declined(ep.ClassMismatch, "%s is ephemeral: call it instead of submitting it", command)
 	}
-	mayRepeat := call.ID != "" || call.GoalID != ""
+	mayRepeat := call.ID+call.GoalID != "" && !call.First
 	if call.Rail, call.ID = ep.Journal, cmp.Or(call.ID, call.GoalID, rand.Text()); c.Action {
 		call.GoalID = cmp.Or(call.GoalID, call.ID)
 	}
@@ -48,14 +48,18 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	if err != nil {
 		return nil, err
 	}
+	unsent := func(err error) error {
+		if failure, ok := errors.AsType[*Error](err); ok && mayRepeat {
+			failure.Outcome = ep.Unknown // an earlier submission with that id may be stored, or have run
+		}
+		return err
+	}
 	if refusal := e.conn.awaitAllowance(ctx, a.Subject(), a.Subject(), len(body)); refusal != nil {
-		return e.decidedBefore(ctx, call.ID, fingerprint, refusal)
+		return e.decidedBefore(ctx, call.ID, fingerprint, unsent(refusal))
 	}
 	s := e.follow(call.ID, call.GoalID) // subscribe before the goal can start
-	if err = e.conn.appendSubmission(ctx, a, body); err == nil {
+	if err = unsent(e.conn.appendSubmission(ctx, a, body)); err == nil {
 		err = s.awaitDecision(ctx, fingerprint)
-	} else if failure, ok := errors.AsType[*Error](err); ok && mayRepeat && failure.Code == ep.Unavailable {
-		failure.Outcome = ep.Unknown // an earlier submission with that id may have run
 	}
 	if err != nil {
 		s.Close()

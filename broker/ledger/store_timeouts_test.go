@@ -4,6 +4,7 @@ package ledger_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -47,4 +48,18 @@ func TestLostAcknowledgement(t *testing.T) {
 	}
 	want(t, errOf(s.Put(ctx, row("cred.overtaken", "active"))), ledger.ErrUnknown)
 	want(t, errOf(s.Put(ctx, row("cred.silent", "active"))), ledger.ErrUnknown)
+}
+
+// A relay answers with the errors of nats-server for a store at its limit, and for one that has failed on one server.
+func TestOnlyAProvenRefusalIsUnavailable(t *testing.T) {
+	r := newRig(t)
+	other := natstest.Start(t)
+	relay := other.Connect(t, other.User(t, jwt.Permissions{}))
+	causes := map[string]string{"$KV.b.cred.full": "maximum bytes exceeded", "$KV.b.cred.broken": "store is closed"}
+	must.Get(relay.Subscribe("$KV.b.cred.*", func(m *nats.Msg) {
+		_ = m.Respond(fmt.Appendf(nil, `{"error":{"code":503,"err_code":10077,"description":%q}}`, causes[m.Subject]))
+	}))
+	s := r.open().Writer(relay)
+	want(t, errOf(s.Put(t.Context(), row("cred.full", "active"))), ledger.ErrUnavailable)
+	want(t, errOf(s.Put(t.Context(), row("cred.broken", "active"))), ledger.ErrUnknown)
 }

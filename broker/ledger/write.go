@@ -148,15 +148,16 @@ func (s *Store) write(ctx context.Context, r Row, o writeOptions) (Row, error) {
 	if err == nil {
 		return Row{Key: r.Key, Value: r.Value, Revision: ack.Seq, seen: &snapshot{m.Subject, ack.Seq, string(r.Value), id}}, nil
 	}
-	lost, silent := jsapi.CodeOf(err) == jsapi.CodeWrongSequence, jsapi.Unanswered(err)
+	lost := jsapi.CodeOf(err) == jsapi.CodeWrongSequence
+	unknown := jsapi.Unanswered(err) || jsapi.CodeOf(err) != 0 && !jsapi.NotStored(err)
 	switch err = gaveUp(ctx, m.Subject, err); {
-	case lost && silent:
+	case lost && unknown:
 		// The retry may have conflicted with this write's own first attempt.
 		if now, err := s.Get(ctx, r.Key); err == nil && now.seen.writeID == id {
 			return now, nil
 		}
 		return Row{}, s.fail(r.Key, ErrUnknown, errors.New("an attempt got no answer, and another write has been made since"))
-	case silent:
+	case unknown:
 		return Row{}, s.fail(r.Key, ErrUnknown, err)
 	case lost && o.fence != nil:
 		return Row{}, s.fail(r.Key, ErrFenced, fmt.Errorf("%s is no longer at revision %d", o.fence.Key, o.fence.Revision))

@@ -75,6 +75,7 @@ type Call struct {
 
 	Repeat bool // retry after a transient failure, where that is safe
 	Read   bool // the command is safe to run twice
+	First  bool // ID has just been made, so no earlier submission has it
 }
 
 // Answer is a reply with its sender, whom the broker has authenticated.

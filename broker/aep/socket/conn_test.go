@@ -148,3 +148,17 @@ func TestBrokerAway(t *testing.T) {
 	hasty.wantBytes(event("away", 0))
 	hasty.awaitClaims("away", 1) // the first claim message was lost during the outage
 }
+
+// The target's claim lapses in the outage, after an attempt to store the command has had no answer.
+func TestCommandInAnOutageIsNotRejected(t *testing.T) {
+	t.Parallel()
+	r := rig{Space: aeptest.New(t, aeptest.Options{})}
+	r.a, r.b = r.Serve(), r.Serve()
+	open(t, r.a, r.Token("coder"), "emitter", cancels).sync(event("away", 0))
+	sender := open(t, r.b, r.Token("on-call"), "consumer", "")
+	sender.awaitClaims("away", 1)
+	sender.wantRefusal("control.cancel", "c-absent", "absent", "no-route")
+	r.StopServer(0)
+	sender.wantRefusal("control.cancel", "c-away", "away", "unavailable")
+	r.StartServer(0)
+}

@@ -45,7 +45,17 @@ func (c *conn) append(events []*aep.Event) {
 
 func (c *conn) route(command *aep.Event, m message) {
 	c.awaitOthers(m)
-	c.settle(c.retry(c.work, func() error { return c.config.Router.SendQueued(c.work, c.login, command, "", m.arrived) }), command)
+	var unknown error // of an attempt that may have stored the command; a later refusal does not disprove that
+	send := func() error {
+		err := c.config.Router.SendQueued(c.work, c.login, command, "", m.arrived)
+		if code, _ := refusal(err); code == unavailable {
+			unknown = err
+		} else if err != nil && unknown != nil {
+			return unknown
+		}
+		return err
+	}
+	c.settle(c.retry(c.work, send), command)
 }
 
 // awaitOthers delays m by Limits.Lag, so that a claim sent just before on another socket is handled first. Clients cannot wait for that

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/source"
@@ -92,9 +93,8 @@ func (c *CallCmd) runOn(a *app.App, conn *cotal.Conn, chain ep.Chain, args any) 
 	if err == nil && c.Instance != "" && !ep.ValidUID(c.Instance) {
 		c.Instance, err = e.InstanceID(ctx, c.Instance)
 	}
-	mayRepeat := c.ID+c.Follow+c.Cancel != ""
-	if failure, ok := errors.AsType[*cotal.Error](err); ok && mayRepeat && failure.Code == ep.Unavailable {
-		failure.Outcome = ep.Unknown // an earlier call with that id may have run
+	if failure, ok := errors.AsType[*cotal.Error](err); ok {
+		failure.Outcome = c.outcomeIfUnsent(failure)
 	}
 	switch {
 	case err != nil:
@@ -109,6 +109,16 @@ func (c *CallCmd) runOn(a *app.App, conn *cotal.Conn, chain ep.Chain, args any) 
 		coded.Hint = e.Name + " has the commands " + strings.Join(e.Contract.Names(), ", ")
 	}
 	return err
+}
+
+// outcomeIfUnsent returns the outcome of the command after a step before it has failed.
+func (c *CallCmd) outcomeIfUnsent(step *cotal.Error) ep.Outcome {
+	mayRepeat := c.ID+c.Follow+c.Cancel != ""
+	unanswered := step.Code == ep.Unavailable || step.Outcome != ep.NotExecuted
+	if mayRepeat && unanswered {
+		return ep.Unknown // an earlier call with that id may have run
+	}
+	return ep.NotExecuted
 }
 
 // lookUp returns the endpoint, with the rights of the chain's last handle if there is one.
@@ -267,7 +277,8 @@ func (c *CallCmd) submit(ctx context.Context, a *app.App, e *cotal.Endpoint, arg
 		defer cancel()
 	}
 	decided := retry.Mention(ctx, "the services to accept the call")
-	s, err := e.Submit(submitting, c.Command, args, append(options, cotal.ID(id))...)
+	first := func(call *rail.Call) { call.First = c.ID == "" }
+	s, err := e.Submit(submitting, c.Command, args, append(options, cotal.ID(id), first)...)
 	decided()
 	if err == nil {
 		fmt.Fprintf(a.Stderr, "cotalctl: accepted with the id %s\n", id)
@@ -305,7 +316,8 @@ func (c *CallCmd) pickUp(ctx context.Context, a *app.App, e *cotal.Endpoint) err
 	result, mode := json.RawMessage("null"), map[bool]string{false: ep.Graceful, true: ep.Terminate}[c.Terminate]
 	s, err := e.Submitted(ctx, c.Follow+c.Cancel)
 	if ep.CodeOf(err) == ep.NotFound {
-		return c.end(a, nil, ep.Refuse(ep.NotFound, "%s has no submission %s of this principal", e.Name, c.Follow+c.Cancel))
+		return c.end(a, nil, ep.Errorf(ep.NotFound, ep.Unknown, "%s has no submission %s of this principal, or has not decided about it yet",
+			e.Name, c.Follow+c.Cancel))
 	} else if err == nil && c.Cancel != "" {
 		err = s.Cancel(ctx, mode)
 	}

@@ -4,6 +4,7 @@ package room_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 
@@ -156,6 +157,29 @@ func floodOfSubmissions(w *world) {
 	w.equal("another caller's, after huge headers", ep.Accepted, j.Decide(w.t, j.Submission(ann, "effect", "ann")).Decision)
 	for i := w.instance(j, 0); !i.next(1)["ann"]; {
 	}
+}
+
+// An earlier submission with the caller's own id may wait for its decision, so a refusal proves nothing about it.
+func TestRefusalOfARepeat(t *testing.T) {
+	t.Parallel()
+	s := cotaltest.New(t, cotaltest.Options{})
+	s.ServicesIn(s.PlaneEnv())
+	w := &world{Space: s, t: t, ctx: t.Context()}
+	j := w.journal("repeat", ep.Policy{})
+	bot := w.caller("repeater", j)
+	outcome := func(options ...cotal.CallOption) string {
+		_, err := bot.endpoint.Submit(w.ctx, "effect", nil, options...)
+		if failure, ok := errors.AsType[*cotal.Error](err); ok {
+			return fmt.Sprint(failure.Code, " ", failure.Outcome)
+		}
+		return "accepted"
+	}
+	fresh := "accepted"
+	for fresh == "accepted" {
+		fresh = outcome()
+	}
+	w.equal("a fresh id", "resource-exhausted not-executed", fresh)
+	w.equal("the caller's id", "resource-exhausted unknown", outcome(cotal.ID("again")))
 }
 
 func shareOfPool(w *world) {
