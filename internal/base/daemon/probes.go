@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -22,8 +23,23 @@ func Probes(metrics prometheus.Gatherer, healthy, ready func() bool, causes func
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
 	mux.Handle("GET /healthz", probe(healthy, causes))
-	mux.Handle("GET /readyz", probe(ready, causes))
+	mux.Handle("GET /readyz", probe(promptly(ready), causes))
 	return mux
+}
+
+// promptly takes a check that blocks for a failed one. nats.go keeps a connection locked while it waits for a server.
+func promptly(ok func() bool) func() bool {
+	const limit = 2 * time.Second
+	return func() bool {
+		result := make(chan bool, 1)
+		go func() { result <- ok() }()
+		select {
+		case is := <-result:
+			return is
+		case <-time.After(limit):
+			return false
+		}
+	}
 }
 
 func probe(ok func() bool, causes func() []string) http.HandlerFunc {

@@ -97,12 +97,25 @@ func (s *Space) run(part func(context.Context) error, ready func() bool, failed 
 		<-ended
 		return nil
 	})
+	var failures series
 	for began := time.Now(); !ready() && retry.Sleep(s.life, readyPoll) == nil; {
-		if failed().Sub(began) > readyWait || time.Since(began) > longestStart {
+		if failures.extend(failed()) > readyWait || time.Since(began) > longestStart {
 			return exit.Failed(errors.New("the space did not become ready in time"), "the log above has the cause")
 		}
 	}
 	return context.Cause(s.life)
+}
+
+// series is a run of failures without a pause of readyWait.
+type series struct{ first, last time.Time }
+
+// extend takes the time of the latest failure, which may be zero, and returns how long the series has lasted.
+func (s *series) extend(latest time.Time) time.Duration {
+	if latest.IsZero() || latest.Sub(s.last) > readyWait {
+		s.first = latest
+	}
+	s.last = latest
+	return s.last.Sub(s.first)
 }
 
 func (s *Space) log(part string) *slog.Logger { return s.parts.Plane.Log.With("part", part) }

@@ -27,6 +27,7 @@ import (
 const (
 	firstPause, lastPause = 50 * time.Millisecond, 500 * time.Millisecond // backoff between two terms
 	releaseWait           = 2 * time.Second
+	leaseLeft             = 9 * time.Second // after the plane's last renewal; a login within this time saves another takeover
 )
 
 // Config describes the process.
@@ -64,7 +65,7 @@ type Process struct {
 }
 
 type setback struct {
-	reason string
+	reason error
 	at     time.Time
 }
 
@@ -95,7 +96,6 @@ func (p *Process) Run(ctx context.Context) error {
 		err := p.serveTerm(ctx)
 		if p.state.Swap(starting) != starting {
 			pause.Reset()
-			p.warned.Store(nil)
 		}
 		if ctx.Err() != nil {
 			p.config.Log.Info("stopped")
@@ -111,7 +111,7 @@ func (p *Process) Run(ctx context.Context) error {
 // warn logs why this copy does not work, unless that has not changed.
 func (p *Process) warn(reason error) {
 	text := reason.Error()
-	if last := p.warned.Swap(&setback{text, time.Now()}); last != nil && last.reason == text {
+	if last := p.warned.Swap(&setback{reason, time.Now()}); last != nil && last.reason.Error() == text {
 		return
 	}
 	attrs := []any{"reason", text}
@@ -124,12 +124,22 @@ func (p *Process) warn(reason error) {
 // LastFailure returns when an attempt to start has last failed, or the zero time.
 func (p *Process) LastFailure() time.Time { return cmp.Or(p.warned.Load(), &setback{}).at }
 
-// causes tells a probe why this copy is not ready.
+// causes tells a probe why this copy is not ready. Anybody may read that, and most errors have an address.
 func (p *Process) causes() []string {
-	if last := p.warned.Load(); last != nil {
-		return append(lasting.Silent(), last.reason)
+	last := p.warned.Load()
+	if last == nil {
+		return lasting.Silent()
 	}
-	return lasting.Silent()
+	if failure, ok := errors.AsType[*api.Error](last.reason); ok && failure.Code == api.FailedPrecondition {
+		return append(lasting.Silent(), failure.Message)
+	}
+	return append(lasting.Silent(), "the last attempt to start has failed; the log has the reason")
+}
+
+// enter is for the states in which this copy is ready.
+func (p *Process) enter(state string) {
+	p.warned.Store(nil)
+	p.state.Store(state)
 }
 
 // refusal returns the fatal error for err, or nil if the process should retry.
@@ -196,7 +206,7 @@ func (p *Process) awaitLease(t *term) error {
 	p.proved = true
 	onWait := func(holder string) {
 		p.proved = false
-		p.state.Store(waiting)
+		p.enter(waiting)
 		p.config.Log.Info(waiting, "for", ep.Cut(holder, 64), "epoch", t.Epoch)
 	}
 	released, err := p.lease.TakeIf(t.ctx, t.supervisor, onWait, func() error { return p.mayReplace(t) })
@@ -223,6 +233,11 @@ func (p *Process) mayReplace(t *term) error {
 
 func isOlderPlane(err error) bool { return errors.Is(err, api.Status(http.StatusNotFound)) }
 
+func refusedByPlane(err error) bool {
+	failure, answered := errors.AsType[*api.Error](err)
+	return answered && failure.Status() < http.StatusInternalServerError
+}
+
 // replace asks for one takeover until the plane has finished or refused it. A new one would begin at the start.
 func (p *Process) replace(ctx context.Context, of ep.Incarnation) error {
 	for pause := retry.NewBackoff(firstPause, lastPause); ; {
@@ -231,9 +246,7 @@ func (p *Process) replace(ctx context.Context, of ep.Incarnation) error {
 			_, err = api.TakeoverServices.Call(ctx, p.config.Plane, of)
 			return err
 		}
-		failure, answered := errors.AsType[*api.Error](err)
-		refused := answered && failure.Status() < http.StatusInternalServerError
-		if err == nil || refused || ctx.Err() != nil {
+		if err == nil || refusedByPlane(err) || ctx.Err() != nil {
 			return err
 		}
 		p.state.Store(starting)
@@ -252,7 +265,11 @@ func (p *Process) takeOver(ctx context.Context, seen api.Services) (*term, error
 		return nil, err
 	}
 	seen.Epoch++
-	t, err := p.beginTerm(ctx, seen)
+	var t *term
+	err := retry.For(ctx, leaseLeft, lastPause, func() (again bool, err error) {
+		t, err = p.beginTerm(ctx, seen)
+		return !refusedByPlane(err), err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -299,7 +316,7 @@ func (p *Process) runServices(t *term) error {
 		return err
 	}
 	defer running.Stop()
-	p.state.Store(working)
+	p.enter(working)
 	p.metrics.epoch.Set(float64(t.Epoch))
 	p.config.Log.Info(working, "space", t.env.Space, "lifecycle", t.Instance, "epoch", t.Epoch)
 	select {

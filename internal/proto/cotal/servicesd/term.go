@@ -45,8 +45,7 @@ type term struct {
 	ctx    context.Context // ends when the incarnation is superseded or the lease is lost
 	end    context.CancelCauseFunc
 
-	mu    sync.Mutex
-	conns []*nats.Conn // all that may be open
+	conns sync.Map // a key for each open *nats.Conn
 }
 
 // Env returns the [duty.Env] for one incarnation of the services, without taking the lease. It calls superseded when a login is refused
@@ -79,18 +78,26 @@ func (p *Process) beginTerm(ctx context.Context, joined api.Services) (_ *term, 
 	return t, nil
 }
 
+// add asks nothing of the other connections, because nats.go keeps them locked while they wait for a server.
 func (t *term) add(nc *nats.Conn) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.conns = append(slices.DeleteFunc(t.conns, (*nats.Conn).IsClosed), nc)
+	t.conns.Store(nc, nil)
+	closed := nc.StatusChanged(nats.CLOSED)
+	go func() {
+		if !nc.IsClosed() {
+			<-closed
+		}
+		t.conns.Delete(nc)
+	}()
 }
 
 // connected reports whether no connection is waiting for a server, or for a login.
 func (t *term) connected() bool {
-	t.mu.Lock()
-	conns := slices.Clone(t.conns)
-	t.mu.Unlock()
-	return !slices.ContainsFunc(conns, func(nc *nats.Conn) bool { return !nc.IsConnected() && !nc.IsClosed() })
+	for each := range t.conns.Range {
+		if nc := each.(*nats.Conn); !nc.IsConnected() && !nc.IsClosed() {
+			return false
+		}
+	}
+	return true
 }
 
 func (t *term) close() {
