@@ -24,6 +24,10 @@ func TestClusterReplicas(t *testing.T) {
 	chat := rig.Admin(t, d, urls, "main", "")
 	subject := strings.NewReplacer("*", "a", ">", "a").Replace(natstest.Must(chat.StreamInfo("CHAT_main"))(t).Config.Subjects[0])
 	stored := natstest.Must(chat.Publish(subject, nil))(t)
+	for c := range chat.ConsumersInfo("DM_main") {
+		c.Config.Replicas = 1 // as up to release 1.0.0
+		natstest.Must(chat.UpdateConsumer(c.Stream, &c.Config))(t)
+	}
 	doctor := []string{"doctor", "--space", "main", "--dir", dir, "--server", urls, "--timeout", rig.Patience.String()}
 	hint := rig.PrintedValues(t, rig.WantText(t, 0, doctor), `^note D067 .*\n.*: run cotalctl (.* --replicas 3)`)[0]
 	out, _ := rig.Command(t, 0, append(strings.Fields(hint), "--timeout", rig.Patience.String(), "-o", "json")...)
@@ -45,8 +49,8 @@ func TestClusterReplicas(t *testing.T) {
 			}
 		}
 	}
-	if streams != 23 || consumers != 5 || grown != streams { // the consumers are fanout, reader, dm_, dlv_ and svc_
-		t.Errorf("got %d streams, %d of them grown, and %d consumers, want 23, all grown, and 5", streams, grown, consumers)
+	if streams != 23 || consumers != 5 || grown != streams+1 { // the consumers are fanout, reader, dm_, dlv_ and svc_
+		t.Errorf("got %d streams, %d consumers, and %d grown, want 23, 5, and the streams and dm_", streams, consumers, grown)
 	}
 	rig.WantText(t, 0, doctor, "^FIT", "!D067")
 	natstest.Must(chat.GetMsg(stored.Stream, stored.Sequence))(t)
