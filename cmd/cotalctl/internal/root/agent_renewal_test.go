@@ -10,7 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -107,6 +110,30 @@ func TestWorkOutlivesAFetchedFile(t *testing.T) {
 	if len(ann.Lines("warning")) > 0 || served.Output() != "com.acme.ship serves deploy" {
 		t.Errorf("a renewal needs no warning:\n%s\n%s", ann.Output(), served.Output())
 	}
+}
+
+// TestHeldMessageIsPrintedOnce has the broker repeat a held message on the same connection, as a failed read does.
+func TestHeldMessageIsPrintedOnce(t *testing.T) {
+	s := rig.NewPlaneShell(t)
+	s.Up()
+	s.Run("cotalctl principal activate ann -o ann.creds")
+	ann := s.LineAgent("--creds ann.creds --manual-ack")
+	s.Say("@ann", "held")
+	held := ann.Hears("held")
+
+	twin := natstest.Must(cotal.Connect(s.Broker, cotal.CredentialsFile(filepath.Join(s.Work, "ann.creds"))))(t)
+	defer twin.Close()
+	direct := store.Durable{Stream: "DM_main", Name: "dm_" + twin.Self().Dash()}
+	nc := s.Online("ann.creds")
+	s.OK(nc.Publish(direct.AckSubject(1, 1), []byte(store.Nak)))
+	s.OK(nc.Flush())
+	s.Say("@ann", "next")
+	ann.Hears("next")
+	ann.WantHeard(map[string]int{"held": 1, "next": 1})
+
+	ann.Do(fmt.Sprint(`"nak": `, held))
+	cotaltest.Await(t, "the message that was given back", func() bool { return ann.Hears("held") != held })
+	ann.WantHeard(map[string]int{"held": 2, "next": 1})
 }
 
 // fetchedFor matches the plane's log of a credential file that a secret has fetched.

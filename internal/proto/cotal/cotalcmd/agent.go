@@ -49,12 +49,11 @@ type agentRun struct {
 	channels map[string]bool // each channel that was ever joined, and whether it has not been left
 	status   agentOrder      // the presence that was last set
 
-	mu        sync.Mutex // also serializes the output
-	held      map[uint64]heldMessage
-	earlier   map[messageID][]uint64 // the refs of those that came before the connection earlierOf
-	earlierOf *cotal.Conn
-	handled   handledMessages
-	failure   error // why the last unsent line failed
+	mu      sync.Mutex // also serializes the output
+	held    map[uint64]heldMessage
+	refs    map[messageID][]uint64 // of the held messages
+	handled handledMessages
+	failure error // why the last unsent line failed
 }
 
 func newAgentRun(a *app.App, c *AgentCmd, command string) (*agentRun, error) {
@@ -66,7 +65,8 @@ func newAgentRun(a *app.App, c *AgentCmd, command string) (*agentRun, error) {
 			return nil, exit.Usage(err, "cotalctl "+command+" --help")
 		}
 	}
-	return &agentRun{AgentCmd: c, app: a, channels: map[string]bool{}, status: agentOrder{Status: cotal.Idle}, held: map[uint64]heldMessage{}}, nil
+	return &agentRun{AgentCmd: c, app: a, channels: map[string]bool{}, status: agentOrder{Status: cotal.Idle},
+		held: map[uint64]heldMessage{}, refs: map[messageID][]uint64{}}, nil
 }
 
 // errEnough signals that --count messages were printed, or that the input has ended.

@@ -71,8 +71,26 @@ func keepMessage(m *cotal.Message, conn *cotal.Conn) heldMessage {
 func (r *agentRun) hold(m *cotal.Message, ref uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.held[ref] = keepMessage(m, r.conn)
-	delete(r.held, ref-maxHeld)
+	r.remember(ref, keepMessage(m, r.conn))
+	r.forget(ref - maxHeld)
+}
+
+// remember and forget keep held and refs in step. The caller holds mu.
+func (r *agentRun) remember(ref uint64, m heldMessage) {
+	r.held[ref] = m
+	r.refs[m.id] = append(r.refs[m.id], ref)
+}
+
+func (r *agentRun) forget(ref uint64) {
+	m, ok := r.held[ref]
+	if !ok {
+		return
+	}
+	delete(r.held, ref)
+	r.refs[m.id] = slices.DeleteFunc(r.refs[m.id], func(other uint64) bool { return other == ref })
+	if len(r.refs[m.id]) == 0 {
+		delete(r.refs, m.id)
+	}
 }
 
 // keepEvery is how often the broker is told that a task is still in progress. It gives the task to another holder after a minute, and
@@ -115,23 +133,17 @@ func (r *agentRun) awaitReader(ctx context.Context, task *cotal.Message) error {
 	}
 }
 
-// holdAgain reports whether the program still holds m from an earlier connection. If so, its answer will go to this delivery.
+// holdAgain reports whether the program still holds m. If so, its answer will go to this delivery. The broker delivers a held message again
+// after a minute, on a new connection, and after each read that failed.
 func (r *agentRun) holdAgain(m *cotal.Message) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.earlierOf != r.conn { // list them once for each connection
-		r.earlierOf, r.earlier = r.conn, map[messageID][]uint64{}
-		for _, ref := range slices.Sorted(maps.Keys(r.held)) {
-			if held := r.held[ref]; held.conn != r.conn {
-				r.earlier[held.id] = append(r.earlier[held.id], ref)
-			}
-		}
-	}
-	if len(r.earlier) == 0 {
+	if len(r.held) == 0 {
 		return false
 	}
-	for _, ref := range r.earlier[idOf(m)] {
-		if held, ok := r.held[ref]; ok && held.conn != r.conn {
+	for _, ref := range r.refs[idOf(m)] {
+		mayBeAnother := m.ID == "" && r.held[ref].conn == r.conn // two messages without an id can have the same content
+		if !mayBeAnother {
 			r.held[ref] = keepMessage(m, r.conn)
 			return true
 		}
@@ -143,6 +155,9 @@ func (r *agentRun) holdAgain(m *cotal.Message) bool {
 func (r *agentRun) answerHeld(ref uint64, ack bool) (err error) {
 	r.mu.Lock()
 	m, ok := r.held[ref]
+	if !ack {
+		r.forget(ref) // the redelivery must be printed, and may come before Nak returns
+	}
 	r.mu.Unlock()
 	switch {
 	case !ok:
@@ -153,13 +168,14 @@ func (r *agentRun) answerHeld(ref uint64, ack bool) (err error) {
 	default:
 		err = m.Nak()
 	}
-	if err != nil {
-		return err
-	} else if ack {
-		r.handled.add(m.id)
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.held, ref)
-	return nil
+	switch {
+	case ack && err == nil:
+		r.handled.add(m.id)
+		r.forget(ref)
+	case !ack && err != nil:
+		r.remember(ref, m)
+	}
+	return err
 }
