@@ -153,7 +153,8 @@ func TestBrokerAway(t *testing.T) {
 func TestCommandInAnOutageIsNotRejected(t *testing.T) {
 	t.Parallel()
 	r := rig{Space: aeptest.New(t, aeptest.Options{})}
-	r.a, r.b = r.Serve(), r.Serve()
+	r.a = r.Serve()
+	r.b = r.Serve()
 	open(t, r.a, r.Token("coder"), "emitter", cancels).sync(event("away", 0))
 	sender := open(t, r.b, r.Token("on-call"), "consumer", "")
 	sender.awaitClaims("away", 1)

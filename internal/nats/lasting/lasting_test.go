@@ -194,7 +194,8 @@ func TestStartsBesideAFrozenServer(t *testing.T) {
 // The second login is known only to the given server, which stands for a certificate that only that server has.
 func TestLeavesADetourThatRefuses(t *testing.T) {
 	t.Parallel()
-	given, other := natstest.Start(t), natstest.Start(t)
+	given := natstest.Start(t)
+	other := natstest.Start(t)
 	login := func(s *natstest.Server) nats.Option { return s.User(t, jwt.Permissions{}).Option() }
 	connectAs := func(own ...nats.Option) (string, error) {
 		nc, err := natstest.Dial(given.URL(), lasting.Options(append(own, connect.Quiet(), nats.PingInterval(interval))...)...)
