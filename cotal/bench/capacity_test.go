@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -11,6 +12,7 @@ import (
 	"iter"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -25,7 +27,7 @@ import (
 )
 
 var (
-	sizes = flag.String("sizes", "1:1x2,10x10,100x100 1:1x1000 3:1x2,10x100,30x100",
+	sizes = flag.String("sizes", "1:1x2,10x10,100x100 1:1x1000 3:1x2,8x50,15x50",
 		"brokers to measure, each as SERVERS:SPACESxAGENTS,… with sizes that grow; clusters last")
 	idle = flag.Duration("idle", 3*time.Second, "how long a broker rests, and how long its idle CPU is then watched")
 )
@@ -96,12 +98,19 @@ type growing struct {
 	*cotaltest.Broker
 	b       *testing.B
 	monitor []int // the port of each server, from its first restart on
+	stores  []string
 }
 
+var storeDir = regexp.MustCompile(`store_dir: *"([^"]+)"`)
+
 func newGrowing(b *testing.B, servers int) *growing {
-	g := &growing{cotaltest.NewBroker(b, servers), b, natstest.FreePorts(b, servers)}
+	g := &growing{cotaltest.NewBroker(b, servers), b, natstest.FreePorts(b, servers), nil}
 	for i, p := range g.Processes {
-		p.Edit(func(config string) string { return fmt.Sprintf("%s\nhttp: \"127.0.0.1:%d\"\n", config, g.monitor[i]) })
+		g.monitor[i] = cmp.Or(p.MonitorPort(), g.monitor[i])
+		p.Edit(func(config string) string {
+			g.stores = append(g.stores, storeDir.FindStringSubmatch(config)[1])
+			return fmt.Sprintf("%s\nhttp: \"127.0.0.1:%d\"\n", config, g.monitor[i])
+		})
 	}
 	return g
 }
@@ -130,13 +139,13 @@ func (g *growing) watch(s *size) {
 	}
 	time.Sleep(*idle)
 	s.got["idle-cpu"], s.got["memory-MB"] = timing.CPUPercent(g.b, *idle, pids...), timing.MemoryMB(g.b, pids...)
-	s.got["disk-MB"] = diskMB(g.b, filepath.Dir(g.Dir)+"/n*/jetstream")
+	s.got["disk-MB"] = diskMB(g.b, g.stores)
 }
 
 // diskMB counts whole blocks of 4 KB, of folders too: a durable is a folder with a few tiny files.
-func diskMB(b *testing.B, pattern string) (mb float64) {
+func diskMB(b *testing.B, roots []string) (mb float64) {
 	const block = 4096
-	for _, root := range cotaltest.Must(filepath.Glob(pattern))(b) {
+	for _, root := range roots {
 		cotaltest.OK(b, filepath.Walk(root, func(_ string, info fs.FileInfo, err error) error {
 			if errors.Is(err, fs.ErrNotExist) { // the running server has removed the file
 				return nil
@@ -145,6 +154,9 @@ func diskMB(b *testing.B, pattern string) (mb float64) {
 			}
 			return err
 		}))
+	}
+	if mb == 0 {
+		b.Fatalf("the stores %q are empty", roots)
 	}
 	return mb
 }

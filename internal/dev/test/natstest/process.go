@@ -153,6 +153,9 @@ func (p *Process) URL() string {
 // Name is the server's name in a fleet.
 func (p *Process) Name() string { return p.place.Name }
 
+// MonitorPort is 0 unless the server is part of a cluster. It overrides the port of the configuration.
+func (p *Process) MonitorPort() int { return p.place.Monitor }
+
 // PID returns the process id.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
