@@ -192,10 +192,13 @@ func (r *agentRun) listen(ctx context.Context) error {
 			return cmp.Or(context.Cause(ctx), r.conn.Err())
 		case err != nil:
 			r.warn(err)
-		case m.From.ID == r.conn.Self().ID && m.Kind == wire.DeliveryChannel && !m.Historical, r.handled.has(m):
-			r.warn(m.Ack()) // the agent's own message, or one whose acknowledgement was lost with a connection
-		case r.holdAgain(m):
-		default:
+			continue
+		}
+		own := m.From.ID == r.conn.Self().ID && m.Kind == wire.DeliveryChannel && !m.Historical
+		switch known := r.recognize(m); {
+		case own || known == finished:
+			r.warn(m.Ack())
+		case known == toPrint:
 			r.shown++
 			if err := r.show(ctx, m, r.shown); err != nil {
 				return err

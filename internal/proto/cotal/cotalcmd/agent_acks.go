@@ -58,29 +58,28 @@ type heldMessage struct {
 	*cotal.Message
 	id   messageID
 	conn *cotal.Conn // the connection that it came on
+	// The program has answered, and the broker may not know yet. The answer can be repeated after a failure.
+	acked, givenBack bool
 }
 
 // keepMessage returns what an answer to m needs, without the content.
 func keepMessage(m *cotal.Message, conn *cotal.Conn) heldMessage {
 	kept := *m
 	kept.CotalMessage = wire.CotalMessage{}
-	return heldMessage{&kept, idOf(m), conn}
+	return heldMessage{Message: &kept, id: idOf(m), conn: conn}
 }
 
 // hold remembers a message until the program acks or naks it. Beyond maxHeld the oldest is dropped, and redelivered if it is durable.
 func (r *agentRun) hold(m *cotal.Message, ref uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.remember(ref, keepMessage(m, r.conn))
+	held := keepMessage(m, r.conn)
+	r.held[ref] = held
+	r.refs[held.id] = append(r.refs[held.id], ref)
 	r.forget(ref - maxHeld)
 }
 
-// remember and forget keep held and refs in step. The caller holds mu.
-func (r *agentRun) remember(ref uint64, m heldMessage) {
-	r.held[ref] = m
-	r.refs[m.id] = append(r.refs[m.id], ref)
-}
-
+// forget needs mu.
 func (r *agentRun) forget(ref uint64) {
 	m, ok := r.held[ref]
 	if !ok {
@@ -133,49 +132,78 @@ func (r *agentRun) awaitReader(ctx context.Context, task *cotal.Message) error {
 	}
 }
 
-// holdAgain reports whether the program still holds m. If so, its answer will go to this delivery. The broker delivers a held message again
-// after a minute, on a new connection, and after each read that failed.
-func (r *agentRun) holdAgain(m *cotal.Message) bool {
+// delivery is what a message from the broker is to the program.
+type delivery int
+
+const (
+	toPrint   delivery = iota
+	stillHeld          // the program's answer will go to this delivery
+	finished           // its acknowledgement was lost, or is on its way
+)
+
+// recognize takes one step under mu, as noteAnswer does, because a message and the answer to its earlier delivery can arrive together. The
+// broker delivers a held message again after a minute, on a new connection, and after each read that failed.
+func (r *agentRun) recognize(m *cotal.Message) delivery {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.held) == 0 {
-		return false
+	if r.handled.has(m) {
+		return finished
+	} else if len(r.held) == 0 {
+		return toPrint
 	}
-	for _, ref := range r.refs[idOf(m)] {
-		mayBeAnother := m.ID == "" && r.held[ref].conn == r.conn // two messages without an id can have the same content
-		if !mayBeAnother {
+	for _, ref := range slices.Clone(r.refs[idOf(m)]) {
+		held := r.held[ref]
+		mayBeAnother := m.ID == "" && held.conn == r.conn // two messages without an id can have the same content
+		switch {
+		case mayBeAnother:
+		case held.acked:
+			return finished
+		case held.givenBack:
+			r.forget(ref)
+		default:
 			r.held[ref] = keepMessage(m, r.conn)
-			return true
+			return stillHeld
 		}
 	}
-	return false
+	return toPrint
+}
+
+// noteAnswer comes before the broker is told, which may then repeat the message at once.
+func (r *agentRun) noteAnswer(ref uint64, ack bool) (m heldMessage, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if m, ok = r.held[ref]; !ok {
+		return m, false
+	}
+	if ack {
+		m.acked = true
+		r.handled.add(m.id)
+	} else {
+		m.givenBack = true
+	}
+	r.held[ref] = m
+	return m, true
 }
 
 // answerHeld acks or naks a message. One from an earlier connection needs no answer, because the broker delivers it again.
 func (r *agentRun) answerHeld(ref uint64, ack bool) (err error) {
-	r.mu.Lock()
-	m, ok := r.held[ref]
-	if !ack {
-		r.forget(ref) // the redelivery must be printed, and may come before Nak returns
-	}
-	r.mu.Unlock()
+	m, ok := r.noteAnswer(ref, ack)
 	switch {
 	case !ok:
 		return ep.Refuse(ep.NotFound, "no message with the ref %d waits for an answer: is --manual-ack given?", ref)
+	case m.acked && !ack:
+		return ep.Refuse(ep.FailedPrecondition, "the message is already acknowledged")
 	case m.conn != r.conn:
 	case ack:
 		err = m.Ack()
 	default:
 		err = m.Nak()
 	}
+	if err != nil {
+		return err
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case ack && err == nil:
-		r.handled.add(m.id)
-		r.forget(ref)
-	case !ack && err != nil:
-		r.remember(ref, m)
-	}
-	return err
+	r.forget(ref)
+	return nil
 }
