@@ -161,7 +161,7 @@ func (s *mcpServer) tend(ctx context.Context, conn *cotal.Conn) {
 	for shown := cotal.Idle; retry.Sleep(ctx, 250*time.Millisecond) == nil; {
 		s.inbox.acknowledge(cancelGrace)
 		s.inbox.returnTasks(taskHold)
-		s.inbox.keepOpen()
+		s.inbox.keep()
 		s.publishMail(conn.Self().UID)
 		if n := s.inbox.dueForWaking(s.host.initialized.Load()); n > 0 {
 			s.agent.warn(s.host.wake(ctx, n))

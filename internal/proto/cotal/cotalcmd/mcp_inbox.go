@@ -32,7 +32,7 @@ const (
 	floodMessages, floodAhead = 50, 5
 
 	cancelGrace = 500 * time.Millisecond // a host's cancellation may cross our answer, which the host then ignores
-	taskHold    = 45 * time.Second       // after a minute, the broker would give the task to another holder too
+	taskHold    = 45 * time.Second       // for an unread task; less than its minute, which services of an earlier release cannot renew
 )
 
 // inbox holds messages from their arrival until an answer that carries them has reached the host. It holds a task or a long message until

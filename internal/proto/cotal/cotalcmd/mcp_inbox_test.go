@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 
 	"github.com/cotalctl/cotalctl/cotal"
@@ -36,6 +37,22 @@ func TestInboxReturnsAnUnreadTask(t *testing.T) {
 		time.Sleep(time.Second)
 		if b.returnTasks(taskHold); len(b.unread) != 2 || strings.Contains(b.take(), `"unread"`) {
 			t.Errorf("after 45 s, got %d messages, want all but the unread task", len(b.unread))
+		}
+	})
+}
+
+func TestInboxKeepsAnUnreadTask(t *testing.T) {
+	testInbox(t, func(t *testing.T, b *inbox, add func(wire.DeliveryKind, string) bool) {
+		add(wire.DeliveryAnycast, "task")
+		add(wire.DeliveryDM, "direct")
+		var got [][2]int
+		for range 4 {
+			time.Sleep(keepEvery/2 + time.Millisecond)
+			open, unread := b.dueForKeeping()
+			got = append(got, [2]int{len(open), len(unread)})
+		}
+		if diff := cmp.Diff([][2]int{{0, 0}, {0, 1}, {0, 0}, {0, 1}}, got); diff != "" {
+			t.Errorf("open and unread messages to keep (-want +got):\n%s", diff)
 		}
 	})
 }

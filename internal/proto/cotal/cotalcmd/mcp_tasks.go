@@ -131,15 +131,32 @@ func (b *inbox) closeOpen(task string) {
 	})
 }
 
-// keepOpen tells the broker now and then that the model is still busy with its messages.
-func (b *inbox) keepOpen() {
+// dueForKeeping returns the messages for which the broker must be told now that they are still in progress. An unread task is among them:
+// the model may take it during an outage, and it then needs most of its minute.
+func (b *inbox) dueForKeeping() (open, unread []*cotal.Message) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, u := range b.unread {
-		if u.open && time.Since(u.kept) > keepEvery {
+		switch {
+		case time.Since(u.kept) <= keepEvery:
+		case u.open:
 			u.kept = time.Now()
-			go keepOrAck(u.Message)
+			open = append(open, u.Message)
+		case u.isTask() && time.Since(u.arrived) > keepEvery:
+			u.kept = time.Now()
+			unread = append(unread, u.Message)
 		}
+	}
+	return open, unread
+}
+
+func (b *inbox) keep() {
+	open, unread := b.dueForKeeping()
+	for _, m := range open {
+		go keepOrAck(m)
+	}
+	for _, m := range unread {
+		go func() { _ = m.Keep() }() // if that fails, the task may come twice
 	}
 }
 
