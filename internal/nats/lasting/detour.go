@@ -36,7 +36,7 @@ func (s *socket) noteAlive() {
 	}
 	d, _ := detourOf(given)
 	if d.address != s.address {
-		d = detour{address: s.address, first: silent.has(given)}
+		d = detour{address: s.address, first: d.first || silent.has(given)}
 	}
 	d.heard = time.Now()
 	detours.Store(given, d)

@@ -198,7 +198,7 @@ func TestLeavesADetourThatRefuses(t *testing.T) {
 	other := natstest.Start(t)
 	login := func(s *natstest.Server) nats.Option { return s.User(t, jwt.Permissions{}).Option() }
 	connectAs := func(own ...nats.Option) (string, error) {
-		nc, err := natstest.Dial(given.URL(), lasting.Options(append(own, connect.Quiet(), nats.PingInterval(interval))...)...)
+		nc, err := natstest.Dial(given.URL(), lasting.Options(append(own, connect.Quiet())...)...)
 		if err != nil {
 			return "", err
 		}
@@ -220,6 +220,7 @@ func TestLeavesADetourThatRefuses(t *testing.T) {
 	line.cuts.Add(1)
 	t.Log(cause(t))
 	natstest.Until(t, "the move", func() bool { return nc.ConnectedServerId() == other.ID() && nc.Flush() == nil })
+	nc.Close() // on a busy machine, its quick pings could call the other server silent
 
 	if id, err := connectAs(login(other)); err != nil || id != other.ID() {
 		t.Fatalf("got %v, want a connection by the detour", err)
