@@ -9,7 +9,7 @@ import (
 )
 
 // A claim lasts claimMs, and is renewed once less than renewMs are left. It expires before JetStream redelivers the work (ack_wait). A run
-// keeps it every 10 s, so it outlasts the 45 s within which work resumes after the loss of a server.
+// renews it every 10 s, so at least 48 s are left when a server is lost. Such an outage lasts at most 45 s.
 const claimMs, renewMs = 58_000, 55_000
 
 func isAction(d *ep.Decision) bool { return d.Request.GoalID != "" }

@@ -58,7 +58,7 @@ type heldMessage struct {
 	*cotal.Message
 	id   messageID
 	conn *cotal.Conn // the connection that it came on
-	// The program has answered, and the broker may not know yet. The answer can be repeated after a failure.
+	// Set when the program acks or naks. The message stays held until the broker has that answer, so the program can retry it.
 	acked, givenBack bool
 }
 
@@ -79,7 +79,7 @@ func (r *agentRun) hold(m *cotal.Message, ref uint64) {
 	r.forget(ref - maxHeld)
 }
 
-// forget needs mu.
+// forget removes a ref from both held and refs. The caller holds mu.
 func (r *agentRun) forget(ref uint64) {
 	m, ok := r.held[ref]
 	if !ok {
@@ -132,17 +132,17 @@ func (r *agentRun) awaitReader(ctx context.Context, task *cotal.Message) error {
 	}
 }
 
-// delivery is what a message from the broker is to the program.
+// delivery says what the agent does with an incoming message.
 type delivery int
 
 const (
-	toPrint   delivery = iota
-	stillHeld          // the program's answer will go to this delivery
-	finished           // its acknowledgement was lost, or is on its way
+	toPrint   delivery = iota // new, or redelivered after a nak
+	stillHeld                 // printed before; the program's ack or nak will go to this delivery
+	finished                  // acked before; ack it again, because the broker has not got that
 )
 
-// recognize takes one step under mu, as noteAnswer does, because a message and the answer to its earlier delivery can arrive together. The
-// broker delivers a held message again after a minute, on a new connection, and after each read that failed.
+// recognize tells a new message from a redelivery. The broker redelivers after a minute, on a new connection, and after each read that
+// failed. It holds mu throughout, because the program may ack or nak the earlier delivery at the same moment.
 func (r *agentRun) recognize(m *cotal.Message) delivery {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -168,7 +168,7 @@ func (r *agentRun) recognize(m *cotal.Message) delivery {
 	return toPrint
 }
 
-// noteAnswer comes before the broker is told, which may then repeat the message at once.
+// noteAnswer records the program's ack or nak. Call it before sending that to the broker: a redelivery can arrive before the send returns.
 func (r *agentRun) noteAnswer(ref uint64, ack bool) (m heldMessage, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -32,7 +32,7 @@ const (
 	floodMessages, floodAhead = 50, 5
 
 	cancelGrace = 500 * time.Millisecond // a host's cancellation may cross our answer, which the host then ignores
-	taskHold    = 45 * time.Second       // for an unread task; less than its minute, which services of an earlier release cannot renew
+	taskHold    = 45 * time.Second       // then an unread task goes back; below the ack wait, which older services cannot restart
 )
 
 // inbox holds messages from their arrival until an answer that carries them has reached the host. It holds a task or a long message until

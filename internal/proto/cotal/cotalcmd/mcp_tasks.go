@@ -131,8 +131,8 @@ func (b *inbox) closeOpen(task string) {
 	})
 }
 
-// dueForKeeping returns the messages for which the broker must be told now that they are still in progress. An unread task is among them:
-// the model may take it during an outage, and it then needs most of its minute.
+// dueForKeeping returns the messages that need an in-progress ack now, which restarts the broker's ack wait of one minute. Unread tasks need
+// it too: if the model reads one during an outage, the rest of its ack wait must outlast that outage.
 func (b *inbox) dueForKeeping() (open, unread []*cotal.Message) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
