@@ -2,4 +2,4 @@
 package version
 
 // Number is a semantic version. The tag of its release is "v" and the number.
-const Number = "1.0.0"
+const Number = "1.1.0"
