@@ -49,8 +49,7 @@ func BenchmarkShipped(b *testing.B) {
 	}
 }
 
-// BenchmarkThousandHolders audits 1,000 credentials of one profile, each with a capability of many rows. One operation audits all of them,
-// and the target is two seconds.
+// BenchmarkThousandHolders audits 1,000 credentials of one profile, each with a capability of many rows. One operation audits all of them.
 func BenchmarkThousandHolders(b *testing.B) {
 	const holders = 1000
 	cfg, files := mintHolders(b, holders)

@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -185,7 +184,7 @@ func (j auditJob) work(cfg audit.Config, got timing.Figures) {
 	got["text-bytes"] = float64(text.Len())
 }
 
-// BenchmarkLongUsers compares the audit of 10,000 users with that of 1.0.0: JWTs of a contract, and a configuration that gets tried advice.
+// BenchmarkLongUsers measures the whole command for 10,000 users: JWTs of a contract, and a configuration that gets tried advice.
 func BenchmarkLongUsers(b *testing.B) {
 	home := b.TempDir()
 	issuer, _ := newIssuer()
@@ -195,13 +194,10 @@ func BenchmarkLongUsers(b *testing.B) {
 		fmt.Fprintf(&users, "{user: u%[1]d, password: p%[1]d, permissions: {publish: \"_INBOX.>\", subscribe: \"svc%[1]d.>\"}}\n", i)
 	}
 	write(home+"/nats.conf", "authorization { users: [\n"+users.String()+"] }\n")
-	lines := map[string]string{"jwts": "audit --contract " + measured().Name + " fleet", "conf": "audit nats.conf"}
-	ways := timing.Ways{}
-	for suffix, program := range map[string]string{"": program(), "-release": released(b, "55d30804")} {
-		s := &site{program: program, home: home}
-		for name, line := range lines {
-			ways[name+suffix] = cpuTime(func() *exec.Cmd { return s.command(line) })
-		}
-	}
-	timing.Turns(b, 5, ways)
+	s := shell(home)
+	timing.Turns(b, 5, timing.Ways{
+		"version": s.running("version"),
+		"jwts":    s.running("audit --contract " + measured().Name + " fleet"),
+		"conf":    s.running("audit nats.conf"),
+	})
 }

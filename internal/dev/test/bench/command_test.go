@@ -87,21 +87,11 @@ func (s shell) broker(b *testing.B) (url string, stop func()) {
 
 func BenchmarkCommand(b *testing.B) {
 	s := newShell(b)
-	timing.Turns(b, 40, timing.Ways{"version": s.running("version"), "mint": s.running(mintLine)})
-}
-
-// BenchmarkLongContract compares the audit of the built-in contract, and a mint, with those of 1.0.0.
-func BenchmarkLongContract(b *testing.B) {
-	ways := timing.Ways{}
-	for suffix, program := range map[string]string{"": program(), "-release": released(b, "55d30804")} {
-		s := &site{program: program, home: b.TempDir()}
-		write(filepath.Join(s.home, "params.json"), string(must.Get(json.Marshal(agentParams(nil)))))
-		output(b, s.command("provision space main --dir spaces"))
-		for name, line := range map[string]string{"audit": "audit --contract " + measured().Name, "mint": mintLine} {
-			ways[name+suffix] = cpuTime(func() *exec.Cmd { return s.command(line) })
-		}
-	}
-	timing.Turns(b, 40, ways)
+	timing.Turns(b, 40, timing.Ways{
+		"version": s.running("version"),
+		"mint":    s.running(mintLine),
+		"audit":   s.running("audit --contract " + measured().Name),
+	})
 }
 
 // BenchmarkReadme takes the README's policy from an empty folder to a running broker.

@@ -20,10 +20,11 @@ import (
 )
 
 const (
-	// A herd must be back within herdFactor times what its logins take at the steady rate, or within herdSeconds if that is more.
-	herdFactor  = 8
-	herdSeconds = 30
+	// The run with all clients stops after limitFactor times what their logins take at the steady rate, but not before limitSeconds.
+	limitFactor  = 12
+	limitSeconds = 45
 
+	herdSeconds   = 30 // how long the other runs wait for their clients
 	steadyClients = 16 // concurrent logins at the steady rate
 )
 
@@ -92,9 +93,8 @@ func (h *herd) measure(b *testing.B, size int) {
 	}})
 	h.grow(b, size)
 	steady := timing.Seconds(func() { h.reconnectSteadily(b) })
-	allowed := max(herdFactor*steady, herdSeconds)
-	got := h.restart(b, 1.5*allowed)
-	got["steady-s"], got["allowed-s"] = steady, allowed
+	got := h.restart(b, max(limitFactor*steady, limitSeconds))
+	got["steady-s"] = steady
 	b.Run("all", got.Report)
 }
 

@@ -13,7 +13,7 @@ import (
 
 // BenchmarkRevocations compares 16 revoke commands at once with 16 in a row. Each must succeed.
 func BenchmarkRevocations(b *testing.B) {
-	s := newSite(b, program(), 1)
+	s := newSite(b, 1)
 	timing.Turns(b, 5, timing.Ways{
 		"serial": func(b *testing.B) {
 			for b.Loop() {

@@ -15,37 +15,23 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
 	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
 )
 
-// released builds the cotalctl of a commit from the repository's history, unless the folder in RELEASE_BIN has it.
-func released(b *testing.B, commit string) string {
-	if dir := os.Getenv("RELEASE_BIN"); dir != "" {
-		return filepath.Join(dir, "cotalctl")
-	}
-	dir := b.TempDir()
-	output(b, exec.Command("sh", "-c", `git -C ../../../.. archive "$1" | tar -x -C "$0"`, dir, commit))
-	build := binaries.Go("build", "-o", "program", "./cmd/cotalctl")
-	build.Dir = dir
-	output(b, build)
-	return filepath.Join(dir, "program")
-}
-
-// site is a directory of applied policies, the program that has made it, and its three stock servers.
+// site is a directory of applied policies, and its three stock servers.
 type site struct {
-	program, home string
-	servers       []*natstest.Process
-	urls          string
+	home    string
+	servers []*natstest.Process
+	urls    string
 }
 
 const sitePolicy = "policy: %s\nstreams: {ORDERS: {subjects: orders.>}}\nprofiles: {web: {publish: orders.create}}\nusers: {web: [ann, bob]}\n"
 
-func newSite(b *testing.B, program string, spaces int) *site {
-	s := &site{program: program, home: b.TempDir()}
+func newSite(b *testing.B, spaces int) *site {
+	s := &site{home: b.TempDir()}
 	for i := range spaces {
 		name := fmt.Sprint("s", i)
 		write(filepath.Join(s.home, name+".yaml"), fmt.Sprintf(sitePolicy, name))
@@ -61,9 +47,7 @@ func newSite(b *testing.B, program string, spaces int) *site {
 }
 
 func (s *site) command(line string) *exec.Cmd {
-	cmd := exec.Command(s.program, strings.Fields(line)...)
-	cmd.Dir = s.home
-	return cmd
+	return shell(s.home).command(line)
 }
 
 func (s *site) applying() *exec.Cmd {
@@ -78,33 +62,45 @@ func (s *site) revoking(b *testing.B) *exec.Cmd {
 	return s.command("revoke user.creds --space s0 --server " + s.urls)
 }
 
-// BenchmarkLongWriter compares revoke and an unchanged apply with those of release 1dee6012.
+// growLog repeats the log of the first space until it has at least that many lines.
+func (s *site) growLog(lines int) {
+	log := filepath.Join(s.home, ".cotal", "spaces", "s0", keydir.LogFile)
+	text := string(must.Get(os.ReadFile(log)))
+	write(log, strings.Repeat(text, lines/strings.Count(text, "\n")+1))
+}
+
+// BenchmarkLongWriter measures revoke and an unchanged apply, with one space and with many. It also measures apply with a long log.
 func BenchmarkLongWriter(b *testing.B) {
-	release := released(b, "1dee6012")
-	for name, spaces := range map[string]int{"one": 1, "many": timing.Size(100, 2)} {
-		b.Run(name, func(b *testing.B) {
-			ways := timing.Ways{}
-			for suffix, program := range map[string]string{"": program(), "-release": release} {
-				s := newSite(b, program, spaces)
-				ways["apply"+suffix] = func(b *testing.B) {
-					for b.Loop() {
-						output(b, s.applying())
-					}
-				}
-				ways["revoke"+suffix] = func(b *testing.B) {
-					for b.Loop() {
-						output(b, s.revoking(b))
-					}
-				}
+	one := newSite(b, 1)
+	many := newSite(b, timing.Size(100, 2))
+	longLog := newSite(b, 1)
+	longLog.growLog(timing.Size(100_000, 100))
+	apply := func(s *site) func(*testing.B) {
+		return func(b *testing.B) {
+			for b.Loop() {
+				output(b, s.applying())
 			}
-			timing.Turns(b, 20, ways)
-		})
+		}
 	}
+	revoke := func(s *site) func(*testing.B) {
+		return func(b *testing.B) {
+			for b.Loop() {
+				output(b, s.revoking(b))
+			}
+		}
+	}
+	timing.Turns(b, 20, timing.Ways{
+		"apply/one":      apply(one),
+		"apply/many":     apply(many),
+		"apply/long-log": apply(longLog),
+		"revoke/one":     revoke(one),
+		"revoke/many":    revoke(many),
+	})
 }
 
 // BenchmarkLongFrozen revokes a user while the first of three servers is frozen, and measures when the other two refuse the user.
 func BenchmarkLongFrozen(b *testing.B) {
-	s := newSite(b, program(), 1)
+	s := newSite(b, 1)
 	admits := func(p *natstest.Process) bool {
 		nc, err := natstest.Dial(p.URL(), nats.UserCredentials(filepath.Join(s.home, "user.creds")), nats.IgnoreDiscoveredServers(), nats.NoReconnect())
 		nc.Close()
@@ -128,30 +124,4 @@ func BenchmarkLongFrozen(b *testing.B) {
 			s.servers[0].Thaw()
 		}
 	}})
-}
-
-// BenchmarkLongLog compares an unchanged apply with that of e09f0ac2, the last commit without a log of changes.
-func BenchmarkLongLog(b *testing.B) {
-	sites := map[string]*site{"short": newSite(b, program(), 1), "long": newSite(b, program(), 1), "release": newSite(b, released(b, "e09f0ac2"), 1)}
-	log := filepath.Join(sites["long"].home, ".cotal", "spaces", "s0", keydir.LogFile)
-	text := string(must.Get(os.ReadFile(log)))
-	write(log, strings.Repeat(text, timing.Size(100_000, 100)/strings.Count(text, "\n")+1))
-	applyInTurns(b, sites)
-}
-
-func applyInTurns(b *testing.B, sites map[string]*site) {
-	ways := timing.Ways{}
-	for name, s := range sites {
-		ways[name] = func(b *testing.B) {
-			for b.Loop() {
-				output(b, s.applying())
-			}
-		}
-	}
-	timing.Turns(b, 20, ways)
-}
-
-// BenchmarkLongPlan compares an unchanged apply with that of 1.0.0, which assessed no flows.
-func BenchmarkLongPlan(b *testing.B) {
-	applyInTurns(b, map[string]*site{"now": newSite(b, program(), 1), "release": newSite(b, released(b, "55d30804"), 1)})
 }
