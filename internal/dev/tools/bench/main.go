@@ -1,21 +1,19 @@
 // Command bench fills the tables of Markdown pages with the results of benchmarks, which it reads from the output of go test -bench.
-// It leaves the rows of benchmarks that did not run. A missed target does not change the exit code, because a busy machine can cause it.
-// Run it in the root of the module.
+// It leaves the rows of benchmarks that did not run. Run it in the root of the module.
 //
 // Usage: bench [-n] PAGE... < RESULTS
 //
 // A comment before a table has a formula for each column but the first. A comment in a row names the results a, b and c:
 //
-//	<!-- columns: a.ns/1e3 | a.ns/b.ns | a.ns/b.ns -->
-//	| what | µs | ratio | target |
-//	|---|---:|---:|---|
-//	| a mint <!-- Mint/compiled Mint/bare --> | 69.0 | 1.16 | at most 1.2: **met** |
+//	<!-- columns: a.ns/1e3 | a.ns/b.ns -->
+//	| what | µs | ratio |
+//	|---|---:|---:|
+//	| a mint <!-- Mint/compiled Mint/bare --> | 69.0 | 1.16 |
 //
 // A formula has numbers, + - * /, p10(x), p90(x), max(x) and the metrics of a result: a.cpu_ms is the metric cpu-ms/op of a, and a.ops_s is
 // ops/s. It is computed for each round, and the cell gets the median. A column without a formula is left as it is.
 //
-// A cell keeps its number of decimals; write ?.?? into a new one. A cell that starts with "at most", "at least" or "less than" and a
-// number is a target, and gets a verdict. Any other cell is left as it is.
+// A cell keeps its number of decimals; write ?.?? into a new one. A cell without a number is left as it is.
 package main
 
 import (

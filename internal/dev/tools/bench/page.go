@@ -24,7 +24,6 @@ var (
 	columnsLine = regexp.MustCompile(`^<!-- columns:(.*)-->$`)
 	rowLine     = regexp.MustCompile(`^\|[^|]*<!--(.*)-->`)
 	numberCell  = regexp.MustCompile(`^ [-\d?]+\.?([\d?]*) $`)
-	targetCell  = regexp.MustCompile(`^ (at most|at least|less than) ([\d.]+)`)
 	identifier  = strings.NewReplacer("/op", "", "/", "_", "-", "_")
 )
 
@@ -115,8 +114,8 @@ func (r row) fill(line string, formulas []string) (string, error) {
 	}
 	for i, formula := range formulas {
 		cell := &cells[i+2]
-		number, target := numberCell.FindStringSubmatch(*cell), targetCell.FindStringSubmatch(*cell)
-		if strings.TrimSpace(formula) == "" || number == nil && target == nil {
+		number := numberCell.FindStringSubmatch(*cell)
+		if strings.TrimSpace(formula) == "" || number == nil {
 			continue
 		}
 		e, err := parser.ParseExpr(formula)
@@ -127,17 +126,7 @@ func (r row) fill(line string, formulas []string) (string, error) {
 		if rounds == nil {
 			return "", fmt.Errorf("cannot compute %s from these results", types.ExprString(e))
 		}
-		got := quantile(rounds, 0.5)
-		if number != nil {
-			*cell = fmt.Sprintf(" %.*f ", len(number[1]), got)
-			continue
-		}
-		limit, err := strconv.ParseFloat(target[2], 64)
-		if err != nil {
-			return "", err
-		}
-		met := map[string]bool{"at most": got <= limit, "at least": got >= limit, "less than": got < limit}[target[1]]
-		*cell = target[0] + map[bool]string{true: ": **met** ", false: ": **not met** "}[met]
+		*cell = fmt.Sprintf(" %.*f ", len(number[1]), quantile(rounds, 0.5))
 	}
 	return strings.Join(cells, "|"), nil
 }

@@ -25,8 +25,6 @@ func TestFill(t *testing.T) {
 	for _, c := range []struct{ name, formulas, names, cells, more, want, fault string }{
 		{name: "figures", formulas: "a.ns | a.ns/b.ns | 2*a.cpu_ms-1", cells: "0 | ?.?? | 9.9", want: "30 | 2.00 | 2.0"},
 		{name: "quantiles", formulas: "p10(a.ns) | p90(a.ns) | max(b.ns)", cells: "0 | 0 | 0", want: "20 | 400 | 400"},
-		{name: "targets", formulas: "a.ns | a.ns | a.ns", cells: "at most 30 | at least 31: **met** | less than 30",
-			want: "at most 30: **met** | at least 31: **not met** | less than 30: **not met**"},
 		{name: "cells that stay", formulas: " | c.ns", cells: "16 | –", want: "16 | –"},
 		{name: "unknown metric", formulas: "1+a.bytes", cells: "0", fault: "line 2: cannot compute"},
 		{name: "too few formulas", formulas: "a.ns", cells: "0 | 0", fault: "2 cells"},
