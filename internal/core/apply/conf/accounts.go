@@ -34,7 +34,8 @@ func (s *config) candidates() (names []string) {
 func (r *planner) keepLeftAccounts() error {
 	left, err := r.state.LeftAccounts(r.old, r.Policy)
 	exists := func(role string) bool { return r.rec.Accounts[role] != "" && r.conf.block(r.rec.Accounts[role]) != nil }
-	r.Policy = contract.WithEmptyAccounts(r.Policy, slice.Filter(left, exists))
+	r.left = slice.Filter(left, exists)
+	r.Policy = contract.WithEmptyAccounts(r.Policy, r.left)
 	r.topology, _ = r.Policy.Topology("")
 	return err
 }

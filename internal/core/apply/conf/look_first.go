@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -53,29 +52,10 @@ func (r *rollout) lookFirst() error {
 	return exit.Refused(fmt.Errorf("%w; only apply's own login was added", apply.InTheWay(obstacles)), apply.InTheWayHint)
 }
 
-// addOwnLogin writes the sections as they are, with apply's login in each account that the policy needs, and reloads the local server.
-func (r *rollout) addOwnLogin() (err error) {
+// addOwnLogin adds apply's login in each account that the policy needs, and reloads only the local server.
+func (r *rollout) addOwnLogin() error {
 	s := r.start(r.asked)
-	s.Begins = nil
-	s.Before = nil
-	s.Request.AdoptLogins = nil
 	s.Notes = io.Discard
 	s.Wait = 0
-	if s.Text, err = r.state.AppliedText(); err != nil { // the policy on record stays
-		return err
-	}
-	return target.InTurn(r.conf.unchanged, s.read, s.readRecord, s.catchUp, s.keepLeftAccounts, s.chooseAccounts, s.review, s.findServers,
-		s.chooseOwnLogin, s.draftUnchanged, s.planChange, s.writeChange, s.reload)
-}
-
-// draftUnchanged drafts the lines that are between the marks, without apply's own logins.
-func (r *planner) draftUnchanged() error {
-	for p, section := range r.conf.sections {
-		for line := range strings.Lines(section.text) {
-			if !markLine().MatchString(line) && !strings.Contains(line, r.toolKey(p.account).public) {
-				r.draft.lines[p] = append(r.draft.lines[p], strings.TrimSpace(line))
-			}
-		}
-	}
-	return nil
+	return target.InTurn(r.conf.unchanged, s.rewriteOwnLogins)
 }

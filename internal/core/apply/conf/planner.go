@@ -36,8 +36,8 @@ func (t Target) start(req target.Request) *planner {
 func (r *planner) makePlan() error {
 	return target.InTurn(r.read, r.readRecord, r.catchUp, r.keepLeftAccounts, r.chooseAccounts, r.planMoves, r.checkAccounts, r.review,
 		r.planNeighbors, r.findServers, r.planReturns, r.planRenames, r.planUsers, r.chooseOwnLogin, r.reportStrays, r.draftLogins,
-		r.draftExports, r.planFiles, r.planChange, r.planLeaves, r.planImporters, r.planStores, r.assessUnseen, r.planNeeds, r.planDisconnects,
-		r.planSubscriptions, r.checkSessions, r.listOutsiders, r.finishPlan)
+		r.draftExports, r.planFiles, r.planChange, r.planLeaves, r.planImporters, r.planStores, r.assessUnseen, r.planNeeds, r.planLeaving,
+		r.planDisconnects, r.planSubscriptions, r.checkSessions, r.listOutsiders, r.finishPlan)
 }
 
 func (r *planner) lock() error {
@@ -103,7 +103,7 @@ func (r *planner) finishPlan() error {
 	switch {
 	case r.plan.Pending():
 	case r.change != nil && len(emptied) > 0:
-		r.warn(apply.Change, "apply's own login leaves "+apply.Names(emptied)+", where nothing of the policy is left")
+		r.warn(apply.Change, ownLoginLeaves(emptied))
 	case r.change != nil:
 		r.warn(apply.Change, "the lines between the marks are out of date and are rewritten")
 	case len(diff) > 0 || len(r.rec.Ended) > 0 || r.old == nil || len(r.old.Users) != len(r.Policy.Users):

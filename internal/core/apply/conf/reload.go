@@ -128,7 +128,10 @@ func (r *rollout) Conclude() error {
 	if err := cmp.Or(r.checkServers(), r.rememberServers()); err != nil {
 		return err
 	}
-	return cmp.Or(r.settleSessions(), r.checkStranded(), r.stores.Conclude(), r.proveCallout())
+	if err := cmp.Or(r.settleSessions(), r.checkStranded(), r.stores.Conclude(), r.proveCallout()); err != nil {
+		return err
+	}
+	return r.leaveEmptied()
 }
 
 // checkServers adds the servers that have loaded the policy to the plan, and fails if any has not.

@@ -37,6 +37,7 @@ type rollout struct {
 	state    target.State
 	topology *contract.Topology
 	active   []string // its accounts in which apply has a login
+	left     []string // those among them that the policy no longer has
 	now      int64
 	unlock   func()
 	plan     *apply.Plan

@@ -88,6 +88,26 @@ func (s *Stores) planLeftovers() {
 	}
 }
 
+// LeftoverAccounts returns the accounts that have leftovers after the planned steps. known is false if not everything was seen.
+func (s *Stores) LeftoverAccounts() (accounts []string, known bool) {
+	if s.steps == nil || !s.compared || s.blind != nil || s.req.Offline {
+		return nil, false
+	}
+	for _, c := range s.consumers {
+		if c.left {
+			accounts = slice.AppendNew(accounts, c.Account)
+		}
+	}
+	for _, a := range s.steps.Actions {
+		_, name := apply.StoreName(a.Name)
+		removed := a.Store != nil && a.Store.Ownership == jsplan.Dropped && a.Store.Actual != nil
+		if removed && !slices.Contains(s.req.Delete, name) {
+			accounts = slice.AppendNew(accounts, a.Account)
+		}
+	}
+	return accounts, true
+}
+
 // logged reports whether the log knows a store or consumer.
 func (s *Stores) logged(name string) bool {
 	log, _ := changelog.Read(s.state.Path("")) // it has what could be read

@@ -263,10 +263,20 @@ func changeReason(stderr string) string {
 
 func (w *changeWorld) checkPlan(p changePolicy) {
 	plan := w.run(p, "--plan")
-	work, found := w.workLeft(plan.Items, len(p.Accounts) < 2)
+	work, found := workLeft(plan.Items)
 	if plan.code != 0 || found || len(plan.Reissue) > 0 {
 		w.fail(strings.TrimSpace("--plan has work after exit 0: "+work.Kind+" "+work.Effect), "%s", plan)
 	}
+}
+
+// workLeft returns the first work of a plan that follows an exit 0.
+func workLeft(plan []changeItem) (work changeItem, found bool) {
+	for _, i := range plan {
+		if i.Effect != "note" {
+			return i, true
+		}
+	}
+	return changeItem{}, false
 }
 
 func (w *changeWorld) checkSuccess(p changePolicy, r changeResult, state changeState) {

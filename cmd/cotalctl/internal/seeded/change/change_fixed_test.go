@@ -66,6 +66,7 @@ func TestFixedHistories(t *testing.T) {
 		"a parameter returns to a user from elsewhere": parameterReturns(true),
 		"a user leaves beside a backlog":               userLeavesBesideBacklog(),
 		"a subscriber moves to another account":        subscriberMoves(),
+		"an account is removed":                        accountIsRemoved(),
 		"a line fits an older consumer":                lineFitsOlderConsumer(),
 		"an account returns to a watcher":              accountReturns(changeLine{Op: "read", Store: "B"}, false),
 		"an account returns to a push durable":         accountReturns(changeLine{Op: "consume", Store: "B", Consumer: "w"}, true),
@@ -78,7 +79,6 @@ func TestFixedHistories(t *testing.T) {
 
 func playStrictly(t *guarantee.T, target string, history []changeStep) {
 	failures := changePlay(t, target, map[string]int{}, func(w *changeWorld) {
-		w.strict = true
 		for _, step := range changeCopy(history) {
 			w.do(step)
 		}
@@ -199,4 +199,15 @@ func TestAccountOfAStrangerReturns(t *testing.T) {
 			}
 		})
 	}
+}
+
+func accountIsRemoved() []changeStep {
+	stays := changeProfile{Name: "p", Users: map[string]changeValues{"alice": {}}}
+	before := applying(stays, changeProfile{Name: "q", Account: "two", Users: map[string]changeValues{"bob": {}}})
+	before.Apply.Policy.Accounts = []string{"one", "two"}
+	unmade := changeStore{Name: "B", Account: "two", Subjects: []string{"b.>"}, Settings: map[string]string{"manage": "false"}}
+	before.Apply.Policy.Stores = append(before.Apply.Policy.Stores, unmade)
+	after := applying(stays)
+	after.Apply.Policy.Accounts = []string{"one"}
+	return []changeStep{before, after}
 }

@@ -288,10 +288,7 @@ func (w *flowWorld) checkDeletion(args []string, o *flowOutcome) {
 		}
 	}
 	plan := w.invoke(append(flowWithout(w.fileArgs(w.policy), "--yes"), "--plan"))
-	emptiedAccount := slices.ContainsFunc(o.before, func(s changeStream) bool {
-		return slices.Contains(args, s.name()) && !slices.Contains(w.policy.Accounts, s.account)
-	})
-	if _, found := w.workLeft(plan.Items, emptiedAccount); found || plan.code != 0 {
+	if _, found := workLeft(plan.Items); found || plan.code != 0 {
 		w.stop(kind, "the policy is no longer in force")
 	}
 }

@@ -40,7 +40,6 @@ type changeWorld struct {
 	basic bool        // the history has no extras
 
 	skipPlan bool // saves time while another kind of failure is shrunk
-	strict   bool // a known gap is a failure too
 
 	steps    []changeStep
 	log      []string
@@ -106,13 +105,8 @@ func (w *changeWorld) note(format string, args ...any) {
 	w.log = append(w.log, fmt.Sprintf(format, args...))
 }
 
-// fail records the first failure of each kind. The history goes on, so that a frequent fault does not hide the others. A known gap is
-// only counted.
+// fail records the first failure of each kind. The history goes on, so that a frequent fault does not hide the others.
 func (w *changeWorld) fail(kind, format string, args ...any) {
-	if _, known := knownGaps[kind]; known && !w.strict {
-		w.counts["known gap: "+kind]++
-		return
-	}
 	if !slices.ContainsFunc(w.failures, func(f changeFailure) bool { return f.kind == kind }) {
 		log := strings.Join(w.log, "\n") + "\nVIOLATED: " + kind + ": " + fmt.Sprintf(format, args...)
 		w.failures = append(w.failures, changeFailure{kind, slices.Clone(w.steps), log})
