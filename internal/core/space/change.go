@@ -18,7 +18,7 @@ type Change struct {
 	Told func() []string
 	// Missed returns why a server may lack the applied change. It may be nil.
 	Missed func() error
-	// Lagging returns why an issuer does not serve what is in force. It may be nil.
+	// Lagging returns why an issuer or a consumer does not follow what is in force. It may be nil.
 	Lagging func() error
 	// Assessed has what the steps do to access and to messages. Only provision space sets it.
 	Assessed *apply.Plan

@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -12,13 +13,14 @@ import (
 // Provision plans the changes that make the space's accounts and their resources match the contract.
 func (s *Space) Provision() (*Change, error) {
 	p := &spacePlanner{Space: s, assessed: apply.NewPlan(s.name, "")}
-	err := target.InTurn(s.servers.checkStreamsAreLocal, p.planHead, p.readVersions, p.planStores, p.assessStores, p.planDirectory, p.assessGrants)
+	err := target.InTurn(s.servers.checkStreamsAreLocal, p.planHead, p.readVersions, p.planStores, p.assessStores, p.checkConsumers,
+		p.planDirectory, p.assessGrants)
 	if err != nil {
 		return nil, err
 	}
 	change := s.accountChange(p.plan, func() error { return p.accounts.provision(p.plan, p.system) })
 	change.Assessed = p.assessed
-	change.Lagging = p.proveIssuers
+	change.Lagging = func() error { return cmp.Or(p.proveIssuers(), p.proveConsumers()) }
 	return change, nil
 }
 

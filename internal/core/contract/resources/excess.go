@@ -174,6 +174,42 @@ func (s *Space) Excess(c Existing) subject.Pattern {
 	return ""
 }
 
+// BeyondRows is [Space.Excess] for a contract. It checks only the consumers whose name the contract declares, and not the standing ones,
+// which every run updates.
+func (s *Space) BeyondRows(c Existing) subject.Pattern {
+	declared := s.Names(c)
+	for _, filter := range c.Config.Filters() {
+		for _, part := range c.parts(filter) {
+			allows := func(d Consumer) bool { return d.Standing || d.admits(string(filter)) || d.covers(part) }
+			if len(declared) > 0 && !slices.ContainsFunc(declared, allows) {
+				return part
+			}
+		}
+	}
+	return ""
+}
+
+// covers reports whether the declared filters select all of part, for a user whose values are the words that part has in their places.
+func (c *Consumer) covers(part subject.Pattern) bool {
+	words := part.Tokens()
+	var granted []subject.Pattern
+	for _, filter := range c.Filters {
+		tokens := strings.Split(filter, ".")
+		for i, token := range tokens {
+			if strings.Contains(token, "{") && i < len(words) && subject.Pattern(words[i]).IsLiteral() {
+				tokens[i] = words[i]
+			}
+		}
+		granted = append(granted, subject.Pattern(strings.Join(tokens, ".")))
+	}
+	return len(c.Filters) == 0 || subject.CoveredBy(part, granted)
+}
+
+// NamesConsumers reports whether a stream can have consumers whose names the contract declares, apart from the standing ones.
+func (s *Space) NamesConsumers(account, stream string) bool {
+	return len(s.namedConsumers[[2]string{account, stream}]) > 0
+}
+
 // leaks reports whether the subjects in part reach a user who may not read them. Any reader can guess a durable's name. A temporary
 // consumer (its name is random) or one on a shared inbox (its users see each other's messages anyway) passes if any user may have it.
 func (s *Space) leaks(c Existing, named bool, part subject.Pattern) (reached bool) {

@@ -28,7 +28,7 @@ var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 		NotApplicable: guarantee.On("a configuration has no limits for one user", onConf)},
 	{Name: "old tag", Run: oldTag,
 		NotApplicable: guarantee.On("a configuration has only listed users", onConf)},
-	{Name: "wider consumer", Run: widerConsumer, Gaps: guarantee.On("^after exit 0, a new login reads", onContract)},
+	{Name: "wider consumer", Run: widerConsumer},
 	{Name: "stream edited by hand", Run: streamEditedByHand},
 	{Name: "grant edited by hand", Run: grantEditedByHand},
 	{Name: "lost revocation", Run: lostRevocation},
@@ -37,7 +37,7 @@ var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 	{Name: "server missing", Run: serverMissing},
 	{Name: "no push: one account", Run: serverTakesNoPush("till", "news"), NotApplicable: hasNoResolver},
 	{Name: "no push: the other", Run: serverTakesNoPush("analyst", "figures"), NotApplicable: hasNoResolver},
-	{Name: "removed account", Run: removedAccount, Gaps: guarantee.On("^after exit 0, the next run", onConf)},
+	{Name: "removed account", Run: removedAccount},
 	{Name: "leaver", Run: leaver(0, func(*site) {}), NotApplicable: listsNoUsers},
 	{Name: "leaver beside a limit", Run: leaver(3, limit("max_msgs", 1)), NotApplicable: listsNoUsers},
 	{Name: "leaver beside a backlog", Run: leaver(3, removeReader), NotApplicable: listsNoUsers},
@@ -117,6 +117,12 @@ func widerConsumer(t *guarantee.T, s *site) {
 	if strings.Contains(got, "orders.us.1") && run.code == 0 {
 		t.Violated("after exit 0, a new login reads what the old filter selects")
 	}
+	if again := s.job().want(0, 3); again.code == 0 || !again.names("ORDERS/packing") {
+		t.Violated("the next run does not name the consumer any more")
+	}
+	narrowed := &nats.ConsumerConfig{Durable: "packing", FilterSubject: "orders.eu.>", AckPolicy: nats.AckExplicitPolicy}
+	natstest.Must(s.path.stranger(s).UpdateConsumer("ORDERS", narrowed))(s)
+	s.job().want(0)
 }
 
 func streamEditedByHand(t *guarantee.T, s *site) {

@@ -1,0 +1,49 @@
+package space
+
+import (
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+)
+
+// checkConsumers adds to the plan the consumers that deliver more than the contract grants. A server checks a filter only when the
+// consumer is created or updated, so even a new credential would get those messages. apply does this for the spaces that it manages.
+func (p *spacePlanner) checkConsumers() error {
+	if !p.provisioned() || p.applied() || p.req.CutFrom != "" {
+		return nil
+	}
+	shape, err := resources.Declare(p.contract, p.topology, p.name, p.info.Replicas)
+	if err != nil {
+		return err
+	}
+	for _, store := range target.StoresOf(p.plan, shape) {
+		if store.Actual == nil || !shape.NamesConsumers(store.Account, store.Stream) {
+			continue
+		}
+		target.ObserveConsumers(p.env.Context, store, p.session)
+		if !store.ConsumersKnown {
+			p.assessed.Warn(apply.Unmet, apply.KindStream, store.Label, "its consumers cannot be checked, because not all of them have answered")
+		}
+		for _, c := range store.Consumers {
+			if part := shape.BeyondRows(resources.Existing{Account: store.Account, Stream: store.Next(), Config: c.Config}); part != "" {
+				p.assessed.Warn(apply.Unmet, apply.KindConsumer, store.Label+"/"+c.Name,
+					"this consumer still delivers "+string(part)+", which is more than the contract grants")
+			}
+		}
+	}
+	return nil
+}
+
+// proveConsumers fails if checkConsumers has found anything.
+func (p *spacePlanner) proveConsumers() error {
+	names := p.assessed.With(apply.Unmet)
+	if len(names) == 0 {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("the contract is provisioned, but it is not known to be enforced for %s", apply.Names(names)),
+		"the lines with ! say why; let the consumer's client set the new filter, or provision its principal or endpoint again, "+
+			"or delete the consumer (cotalctl explain cluster#repairs); then run this again")
+}
