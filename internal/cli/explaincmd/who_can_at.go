@@ -89,7 +89,8 @@ func (c *WhoCanCmd) openPast(a *app.App) (*input.Input, []string, error) {
 }
 
 func pastNotes(past *changelog.Past, at time.Time, inDirectory bool) []string {
-	notes := []string{"This is the answer for " + textfmt.Stamp(at) + ", by the log since " + strings.Replace(past.Since.Heading(), "  ", ": ", 1) + "."}
+	applied := strings.Replace(past.Since.Heading(), "  ", ": ", 1)
+	notes := []string{"This is the answer for " + textfmt.Stamp(at) + ". It uses the policy of this entry in the log: " + applied + "."}
 	if past.Offline {
 		notes = append(notes, "That run reached no server. One that was running kept the earlier policy.")
 	}

@@ -154,6 +154,8 @@ func (i Item) words() string {
 	switch {
 	case i.Key == "deny" && i.Mark == Remove && !i.Part:
 		text += " (no longer forbidden)"
+	case i.Key == keyAnswers && i.Mark == Add:
+		text += " (so that it can reply to a profile that requests it)"
 	case i.Key != "" && i.Mark == Add:
 		text += glosses[i.Text]
 	case i.NeedsForce():
@@ -225,6 +227,14 @@ func folded(items []Item) (out []Item) {
 	return out
 }
 
+// The lines at the top level of a policy are counted as these.
+const (
+	countedSetting = "policy setting"
+	countedExport  = "export"
+)
+
+var counted = slices.Concat([]string{countedSetting, countedExport}, kinds)
+
 // Totals counts what is added, changed and removed. It returns no line if that is nothing.
 func (d Description) Totals() []string {
 	marks := map[[2]string]string{} // by kind and name
@@ -238,6 +248,11 @@ func (d Description) Totals() []string {
 			case item.AboutStore() && item.Key == KeyLeaves:
 				marks[key] = Remove
 			case item.OfGrants, item.Effect == Revokes, item.Effect == Refused: // these are consequences
+			case item.Kind == KindPolicy && item.Key == "exports":
+				marks[[2]string{countedExport, item.Text}] = item.Mark
+			case item.Kind == KindPolicy && item.Key != "":
+				marks[[2]string{countedSetting, item.Key}] = changed
+			case item.Kind == KindPolicy: // only records or apply's own login change
 			case item.Work():
 				marks[key] = cmp.Or(marks[key], changed)
 			}
@@ -248,17 +263,17 @@ func (d Description) Totals() []string {
 	}
 	counts := map[string]map[int]int{Add: {}, changed: {}, Remove: {}}
 	for key, mark := range marks {
-		counts[mark][rankOf(key[0])]++
+		counts[mark][slices.Index(counted, key[0])]++
 	}
 	var parts []string
 	for _, verb := range [][2]string{{Add, "adds "}, {changed, "changes "}, {Remove, "removes "}} {
 		of := counts[verb[0]]
-		if things := slice.Map(slices.Sorted(maps.Keys(of)), func(kind int) string { return textfmt.Count(of[kind], kinds[kind]) }); len(things) > 0 {
+		if things := slice.Map(slices.Sorted(maps.Keys(of)), func(kind int) string { return textfmt.Count(of[kind], counted[kind]) }); len(things) > 0 {
 			parts = append(parts, verb[1]+strings.Join(things, ", "))
 		}
 	}
 	if harms > 0 {
-		parts = append(parts, textfmt.Count(harms, "line")+" can do harm")
+		parts = append(parts, "--force is needed for "+textfmt.Count(harms, "harm"))
 	}
 	if parts == nil {
 		return nil

@@ -117,6 +117,9 @@ func onlyIn(a, b []contract.Statement, mark, policy string, ofA *contract.Contra
 	return out
 }
 
+// keyAnswers is the key of a line that a plan shows, but no policy has.
+const keyAnswers = "answer on"
+
 // statements returns the policy's statements, plus the inboxes that each service may answer on. Those depend on other profiles' lines.
 func statements(c *contract.Contract) []contract.Statement {
 	if c == nil {
@@ -125,7 +128,7 @@ func statements(c *contract.Contract) []contract.Statement {
 	out := slices.Clone(c.Statements)
 	for _, row := range c.Rows {
 		if row.Short == "serve" && row.Op.Kind == contract.OpPublish {
-			out = append(out, contract.Statement{Section: "profiles", Name: row.Profiles[0], Key: "answer on", Value: row.Op.Subject.Source})
+			out = append(out, contract.Statement{Section: "profiles", Name: row.Profiles[0], Key: keyAnswers, Value: row.Op.Subject.Source})
 		}
 	}
 	return out

@@ -75,7 +75,7 @@ func checkSplit(t *testing.T, d dice) (valid bool) {
 		plan.Add(apply.UserDiff(flat, split)...)
 		var mark []string
 		if env != "" {
-			mark = []string{"Plan for policy shop in D:", "~ policy shop", "    + environment prod", "In all: changes 1 policy."}
+			mark = []string{"Plan for policy shop in D:", "~ policy shop", "    + environment prod", "In all: changes 1 policy setting."}
 		}
 		if diff := cmp.Diff(mark, plan.Lines()); diff != "" {
 			t.Fatalf("the plan from flat to %s (-want +got):\n%s", form, diff)

@@ -105,7 +105,7 @@ func (s *Session) Return(account, stream string, actual *jsplan.ConsumerInfo, fi
 	d.Narrows = resources.Uncovered(actual.Config.Filters(), declared.Filters()) != ""
 	a := Action{Kind: KindConsumer, Name: stream + "/" + actual.Name, Account: account, Action: Update, Durable: d,
 		Diff: filterChanges(actual.Config, declared), Needs: []string{request}}
-	a.Diff = append(a.Diff, "left to its client")
+	a.Diff = append(a.Diff, "from now on its client manages it, not apply")
 	a.apply = func(ctx context.Context) error {
 		return s.once(ctx, account, append(a.Needs, "CONSUMER.INFO."+id), func(c *Conn) error {
 			now, err := c.asPlanned(ctx, d, stream)

@@ -46,7 +46,7 @@ func (c Change) permission() string {
 
 // Write prints the verdict, then the edits of policies, then the changes that those do not explain, or all changes.
 func (r *Report) Write(s textfmt.Screen, all bool) {
-	counts := fmt.Sprintf("%d gained, %d lost.", len(r.Gained), len(r.Lost))
+	counts := fmt.Sprintf("%s gained, %d lost.", textfmt.Count(len(r.Gained), "permission"), len(r.Lost))
 	if len(r.Edits) > 0 && !all {
 		counts += " -v lists the subjects."
 	}

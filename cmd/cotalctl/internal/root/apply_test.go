@@ -100,7 +100,7 @@ func TestApplyStreams(t *testing.T) {
 		config.MaxMsgs = 5
 		_, err = js.UpdateStream(config)
 		p.Check(err)
-		p.Apply(3, one, "--plan", rig.Below("~ stream S", `! differs from the policy as last applied: max_msgs: 5 → 2`))
+		p.Apply(3, one, "--plan", rig.Below("~ stream S", `! was changed on the server, and will be set back: max_msgs: 5 → 2`))
 		p.Apply(0, strings.Replace(one, "s.a", "s.b", 1), "--yes --force", `^ *! consumer S/w: filter_subject`)
 		p.Apply(0, none, "--yes", rig.Below("- stream S", `! was removed from the policy, but is not deleted \(it holds 2 messages and 1 consumer\)`))
 		state(2, 1, "shop")

@@ -64,11 +64,13 @@ func CheckEnvironment(home string, req Request) error {
 			was = State{Home: home, Policy: others[i]}.environmentIn(appliedFile)
 		}
 	}
-	return req.Accept(home, was)
+	return req.accept("this target", was)
 }
 
 // Accept is [CheckEnvironment] for a file or folder that was written for an environment, or for "".
-func (req Request) Accept(path, was string) error {
+func (req Request) Accept(path, was string) error { return req.accept(show.Path(path), was) }
+
+func (req Request) accept(name, was string) error {
 	next := contract.EnvironmentOf(req.Policy)
 	if was == "" || was == next || was == req.LeaveEnvironment {
 		return nil
@@ -77,7 +79,7 @@ func (req Request) Accept(path, was string) error {
 	if next == "" {
 		what = "and this version of " + req.Policy.Name + " has no environments"
 	}
-	return exit.Refused(fmt.Errorf("%s %w %s, %s; nothing was changed", show.Path(path), ErrOtherEnvironment, was, what),
+	return exit.Refused(fmt.Errorf("%s %w %s, %s; nothing was changed", name, ErrOtherEnvironment, was, what),
 		"give each environment its own --dir, --nsc or --conf, in a folder of its own; only if this one should no longer be "+was+
 			", add --leave-env "+was)
 }

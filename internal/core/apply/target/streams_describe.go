@@ -83,7 +83,7 @@ func (s *Stores) describeRemoved(item apply.Item, a provision.Action) {
 	if a.Action != provision.Update {
 		return
 	}
-	if text := givenUp(a.Store); text != "" {
+	if text := s.givenUp(a); text != "" {
 		s.Plan.Warn(apply.Change, item.Kind, item.Name, text)
 	}
 	if a.Store.Actual[contract.KeyRepublish] != nil && a.Store.Declared[contract.KeyRepublish] == nil {
@@ -91,8 +91,9 @@ func (s *Stores) describeRemoved(item apply.Item, a provision.Action) {
 	}
 }
 
-// givenUp says which subjects a stream stops storing, or returns "".
-func givenUp(store *jsplan.Store) string {
+// givenUp says which subjects a stream stops storing and what becomes of them, or returns "".
+func (s *Stores) givenUp(a provision.Action) string {
+	store := a.Store
 	var lost []string
 	for _, p := range store.Actual.Patterns("subjects") {
 		switch kept := store.Declared.Patterns("subjects"); {
@@ -106,7 +107,14 @@ func givenUp(store *jsplan.Store) string {
 	if lost == nil {
 		return ""
 	}
-	return "gives up " + apply.Names(lost) + ": stored messages stay here, and a stream that takes over can miss one that is sent at that moment"
+	text := "no longer stores " + apply.Names(lost) + ", but keeps the messages that it has; "
+	for _, other := range s.steps.Actions {
+		isNeighbor := other.Store != nil && other.Account == a.Account && other.Name != a.Name
+		if isNeighbor && subject.AnyOverlap(other.Store.Declared.Patterns("subjects"), store.Actual.Patterns("subjects")) {
+			return text + "stream " + other.Name + " takes over, and can miss a message that is sent during the change"
+		}
+	}
+	return text + "no stream of the policy takes over, so a JetStream publish to those subjects will fail"
 }
 
 // describeNew adds the plan item for a new store or consumer. fleeting means that it lives only in the embedded broker's memory.
@@ -115,7 +123,7 @@ func (s *Stores) describeNew(item apply.Item, declaredBefore, fleeting bool) {
 	case declaredBefore && fleeting:
 		s.addEdits(item)
 	case declaredBefore:
-		s.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server and is created")
+		s.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server, and will be created again")
 	case fleeting:
 		s.Plan.Warn(apply.Note, item.Kind, item.Name, "in memory: cotalctl broker run recreates it at each start; on other servers run apply")
 		fallthrough
@@ -142,7 +150,7 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before reso
 	} else if len(a.Store.Changes) == 0 { // the stream's new replicas are still catching up
 		s.Plan.Warn(apply.Change, item.Kind, item.Name, strings.Join(a.Diff, ", "))
 	}
-	if text := givenUp(a.Store); text != "" && before != nil && edited {
+	if text := s.givenUp(a); text != "" && before != nil && edited {
 		s.Plan.Warn(apply.Note, item.Kind, item.Name, text)
 	}
 	drift := resources.Diff(a.Store.Actual, before)
@@ -151,7 +159,7 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before reso
 		switch {
 		case c.Field == "metadata", c.Field == "subjects" && strings.Contains(c.String(), resources.Parked) && edited:
 		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // if the policy stated no replica count, any count was valid
-			s.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
+			s.Plan.Warn(apply.Repair, item.Kind, item.Name, "was changed on the server, and will be set back: "+c.String())
 		case a.Store.Ownership == jsplan.Adopted:
 			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String()+"; if other programs need the old value, write it into the policy")
 		case before == nil || !edited:
