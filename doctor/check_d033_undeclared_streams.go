@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
@@ -24,6 +25,11 @@ func judgeUndeclared(j *judging) []Result {
 			if actual != nil {
 				r.Got += ", " + captures(actual)
 			}
+			if actual != nil && j.expect.Shape.Made(actual.Config) {
+				r.Status = Pass
+				r.Got = "it was removed from the policy"
+				r.Hint = "it keeps its messages for a revert; to delete it, run " + j.provisioner() + " --delete " + show.Arg(storeName(name))
+			}
 			if name == j.expect.Scratch {
 				r.Hint = "this is the scratch stream of a running or killed probe: run cotalctl doctor --active once to remove it"
 			}
@@ -31,6 +37,14 @@ func judgeUndeclared(j *judging) []Result {
 		}
 		return f
 	})
+}
+
+// storeName returns the name by which a policy calls a stream, bucket or object store.
+func storeName(stream string) string {
+	if name, ok := strings.CutPrefix(stream, "KV_"); ok {
+		return name
+	}
+	return strings.TrimPrefix(stream, "OBJ_")
 }
 
 // captures describes a stream's subjects, mirror or sources.

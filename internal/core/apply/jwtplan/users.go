@@ -79,11 +79,13 @@ func (p *userPlan) noteLogins() {
 	}
 }
 
-// Listed returns the users of a roster, without the revoked ones of profiles that the policy no longer has.
+// Listed returns the users of a roster, without the revoked ones that the policy no longer has.
 func Listed(r *keydir.Roster, policy *contract.Contract) (users []apply.Listed) {
+	inPolicy := slice.Group(policy.Users, func(u contract.User) string { return u.Name })
 	for _, name := range sorted.Keys(r.Users) {
 		newest := r.Users[name].Newest()
-		if r.Users[name].Revoked && policy.Profiles[newest.Profile] == nil {
+		removed := policy.Profiles[newest.Profile] == nil || policy.Users != nil && inPolicy[name] == nil
+		if r.Users[name].Revoked && removed {
 			continue
 		}
 		users = append(users, apply.Listed{Name: name, Profile: newest.Profile, IssuedAt: newest.IssuedAt, Expires: newest.Expires,

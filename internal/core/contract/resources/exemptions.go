@@ -8,6 +8,11 @@ import (
 // Policy reports whether the contract is a policy.
 func (s *Space) Policy() bool { return s.c != nil && s.c.Policy }
 
+// Made reports whether the policy has made or adopted a stream, whether or not it still declares it.
+func (s *Space) Made(actual Config) bool {
+	return s.Policy() && actual.Metadata()[PolicyMark] == s.c.Name
+}
+
 // Remote reports whether a stream is in another JetStream domain, where the servers of this one cannot see it.
 func (s *Space) Remote(st Stream) bool {
 	return s.c != nil && s.c.Resources[st.ID] != nil && s.c.Resources[st.ID].Domain != ""
