@@ -108,10 +108,13 @@ func (m Manual) Cited(text string) *Page {
 	if rule := m.named(anchor); rule != nil && rule.section() && m.Find(nameOf(file)) != nil {
 		return rule
 	}
+	if section := m.moved(nameOf(file) + "#" + anchor); section != nil {
+		return section
+	}
 	if page := m.inFile(file + ".md"); page != nil && anchor != "" {
 		return &Page{Name: page.Name, Title: page.Title, file: page.file, text: under(page.text, anchor)}
 	}
-	return cmp.Or(m.moved(nameOf(file)+"#"+anchor), m.Find(nameOf(file)), m.Find(file+"/README"))
+	return cmp.Or(m.Find(nameOf(file)), m.Find(file+"/README"))
 }
 
 var citedDecision = lazy.Regexp(`(?i)^adr[ /-]?([0-9]{1,4})$`)
