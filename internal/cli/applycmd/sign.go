@@ -16,7 +16,7 @@ type SignCmd struct {
 
 func (SignCmd) Help() string {
 	return app.Examples("cotalctl sign change.json --key operator.nk") + "\n\n" +
-		"Shows what the file changes in the signed account, asks, and signs. It needs no store and no server. See cotalctl explain apply#an-nsc-store."
+		"Shows what the file changes in the signed account, asks, and signs. It needs no store and no server. See cotalctl explain apply#apply-to-an-nsc-store."
 }
 
 func (c *SignCmd) Run(a *app.App) error {

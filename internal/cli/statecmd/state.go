@@ -56,7 +56,7 @@ type keysCmd struct {
 }
 
 func (keysCmd) Help() string {
-	return "Somebody who is removed has seen every key in the state. See cotalctl explain team#people.\n\n" +
+	return "Somebody who is removed has seen every key in the state. See cotalctl explain team#offboard-a-colleague.\n\n" +
 		app.Examples("cotalctl state keys --recipient ci.pub --recipient ~/.ssh/id_ed25519.pub")
 }
 
@@ -91,7 +91,7 @@ type runCmd struct {
 
 func (runCmd) Help() string {
 	return "The program starts in the unpacked state; nsc starts here, and uses the state's store. The exit code is the program's. Its changes " +
-		"are saved when it ends, even if it fails, so push them in a second run. See cotalctl explain team#when-something-is-wrong.\n\n" +
+		"are saved when it ends, even if it fails, so push them in a second run. See cotalctl explain team#repair-a-damaged-state.\n\n" +
 		app.Examples("cotalctl state run -- ls dir")
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// A guest is a directory under an operator that somebody else runs (docs/adopt.md#a-space-under-your-operator). It has one of that
+// A guest is a directory under an operator that somebody else runs (docs/adopt.md#add-a-space-under-your-operator). It has one of that
 // operator's keys, and one signing key of the system account. It keeps the seed of the latter, so that a renewal changes no JWT.
 const (
 	guestFile   = "guest.json"

@@ -49,7 +49,7 @@ func (s *Space) beginGap(since time.Time) error {
 			g.From = since.Unix()
 		}
 		g.To, g.Until = now.Unix(), max(g.Until, now.Add(longest).Unix())
-		fmt.Fprintf(s.env.Notes, "cotalctl: warning: space %s: %s; see cotalctl explain backup#after-a-restore\n", s.name, describeGap(*g))
+		fmt.Fprintf(s.env.Notes, "cotalctl: warning: space %s: %s; see cotalctl explain backup#clean-up-after-a-restore\n", s.name, describeGap(*g))
 	})
 }
 

@@ -1,4 +1,4 @@
-// Package secrets hands the credentials of a policy's listed users to Kubernetes, as one Secret each (docs/team.md#kubernetes). cluster.go
+// Package secrets hands the credentials of a policy's listed users to Kubernetes, as one Secret each (docs/team.md#deliver-credentials-as-kubernetes-secrets). cluster.go
 // keeps the Secrets of a cluster equal to the credentials, and folder.go writes manifests and copies.
 package secrets
 

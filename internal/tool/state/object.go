@@ -92,7 +92,7 @@ func (o object) seal(ctx context.Context) ([]byte, error) {
 
 // unseal decrypts an object. It reads no further than the header unless that has the pointer's id.
 func (p *Pointer) unseal(data []byte, identities []age.Identity) (o object, err error) {
-	damaged := exit.Failed(fmt.Errorf("the state at %s is damaged", p), "put back an earlier version of it; see cotalctl explain team#when-something-is-wrong")
+	damaged := exit.Failed(fmt.Errorf("the state at %s is damaged", p), "put back an earlier version of it; see cotalctl explain team#repair-a-damaged-state")
 	plain, err := age.Decrypt(bytes.NewReader(data), identities...)
 	if _, wrong := errors.AsType[*age.NoIdentityMatchError](err); wrong {
 		return o, exit.Failed(fmt.Errorf("the key in %s does not open the state at %s", IdentityVariable, p),

@@ -102,7 +102,7 @@ func (s *Session) seal(o object) ([]byte, error) {
 			return data, nil
 		}
 		return nil, exit.Refused(fmt.Errorf("the state would need %d bytes, but %s takes only %d", need, s.Pointer, s.limit),
-			"a Secret has room for about 1,200 listed users; use S3 for more, see cotalctl explain team#leave-or-move")
+			"a Secret has room for about 1,200 listed users; use S3 for more, see cotalctl explain team#leave-or-move-the-state")
 	}
 	return data, err
 }

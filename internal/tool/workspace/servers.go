@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
-// Sources says where a command looks for its connection. docs/team.md#connections has the order.
+// Sources says where a command looks for its connection. docs/reference/shared-state.md#connections has the order.
 type Sources int
 
 // The values of Sources. With each, the flags and --context come first.

@@ -1,6 +1,6 @@
 package rig
 
-// Looks says how far a command looks for its servers. docs/team.md#connections has the same table.
+// Looks says how far a command looks for its servers. docs/reference/shared-state.md#connections has the same table.
 type Looks int
 
 const (

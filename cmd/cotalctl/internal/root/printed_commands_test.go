@@ -117,7 +117,7 @@ func TestPrintedCommandsRefuses(t *testing.T) {
 		{"a.txt", "cotalctl doctor --snapshot FILE", "no flag --snapshot"},
 		{"a.txt", "(cotalctl audit --output=xml)", "output cannot be xml"},
 		{"a.txt", "cotalctl completion csh", "shell cannot be csh"},
-		{"a.txt", "see cotalctl explain backup#after-a-restore.", ""},
+		{"a.txt", "see cotalctl explain backup#clean-up-after-a-restore.", ""},
 		{"a.txt", "cotalctl explain kv get sessions alice", ""},
 		{"a.txt", "see cotalctl explain backup#other.", "no heading backup#other"},
 		{"a.txt", "see cotalctl explain bakup", "no page bakup"},

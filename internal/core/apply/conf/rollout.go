@@ -1,6 +1,6 @@
 // Package conf applies a policy to a nats-server configuration without JWTs. It keeps the policy's users, exports and imports between
 // marker comments ("marks"), proves that nothing else changes, and asks each server whether it has reloaded. makePlan in planner.go and
-// Apply in rollout.go list the steps. See docs/apply.md#a-server-configuration and docs/design/keys.md#a-server-configuration.
+// Apply in rollout.go list the steps. See docs/apply.md#apply-to-a-server-configuration and docs/design/keys.md#a-server-configuration.
 package conf
 
 import (

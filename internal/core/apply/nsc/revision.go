@@ -74,7 +74,7 @@ func (r *rollout) planRevision() error {
 		r.beginGap()
 		r.rec.Revision = newest
 		r.Plan().Warn(apply.Change, apply.KindPolicy, r.state.Policy, "another copy of the store has applied it since, and the credentials that it "+
-			"has issued may stay valid: see cotalctl explain apply#after-restoring-a-backup")
+			"has issued may stay valid: see cotalctl explain reference/targets#after-restoring-a-backup")
 	}
 	for _, a := range r.accounts {
 		a.part.Revision = next
@@ -128,5 +128,5 @@ func (r *rollout) checkGap() error {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("the recorded credentials of %s are revoked, but another copy of the store may have issued more", apply.Names(doubtful)),
-		"replace the profile's signing key: see cotalctl explain apply#after-restoring-a-backup")
+		"replace the profile's signing key: see cotalctl explain reference/targets#after-restoring-a-backup")
 }

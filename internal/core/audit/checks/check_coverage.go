@@ -39,19 +39,19 @@ var coverageChecks = []*Check{{
 	Fix:    "add a row that lets the profile create it; a row with duty: provision does that for every store with owners",
 	Limits: "It compares the names of consumers, not their filters.",
 }, {
-	Code: ChangedGuard, Severity: Error, Title: "a guard is weaker than in the base, or new", Cite: page("ci#what-needs-acceptance"), Whole: true,
+	Code: ChangedGuard, Severity: Error, Title: "a guard is weaker than in the base, or new", Cite: page("reference/contract-keys#changes-that-need-acceptance"), Whole: true,
 	Why: "`audit --base` compares the declarations that limit the rows with those of the base. Otherwise a pull request could remove the " +
 		"invariant that would have stopped it. A new store, family or profile has no guard in the base, and so is listed too. So is " +
 		"each row that is new or may grant more than before.",
 	Fix:    "undo it or, if it is intended, run this command again with --accept REASON",
 	Limits: "A change that cannot be ranked, such as an edit of a rule, counts as weaker.",
 }, {
-	Code: BreaksBase, Severity: Error, Title: "the contract breaks a guard of the base", Cite: page("ci#what-needs-acceptance"), Whole: true,
+	Code: BreaksBase, Severity: Error, Title: "the contract breaks a guard of the base", Cite: page("reference/contract-keys#changes-that-need-acceptance"), Whole: true,
 	Why:    "`audit --base` also checks the new rows against the owners, invariants and rules of the base. This shows what a changed guard lets in.",
 	Fix:    "undo it or, if it is intended, run this command again with --accept REASON",
 	Limits: "An invariant of the base checks only the stores and profiles that it selected there.",
 }, {
-	Code: FailedSelfTest, Severity: Error, Title: "a fixture or a test of a rule fails", Cite: page("ci#a-contract"), Whole: true,
+	Code: FailedSelfTest, Severity: Error, Title: "a fixture or a test of a rule fails", Cite: page("ci#check-a-change-of-a-contract"), Whole: true,
 	Why:    "`audit --base` builds the contract's fixtures, compares them with the committed ones, and runs the tests of its rules.",
 	Fix:    "correct the contract, the fixture or the test",
 	Limits: "Without a directory of fixtures, only their sizes are checked.",

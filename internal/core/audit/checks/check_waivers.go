@@ -25,7 +25,7 @@ var waiverChecks = []*Check{{
 	Limits: "Only the audit of the contract itself reports this. It skips waivers of checks that need files, and of rows and invariants in " +
 		"another topology.",
 }, {
-	Code: StaleBaseline, Severity: Note, Title: "an entry of the baseline matches no finding", Cite: page("ci#baseline"),
+	Code: StaleBaseline, Severity: Note, Title: "an entry of the baseline matches no finding", Cite: page("ci#fail-only-on-new-findings"),
 	Why:    "The finding was fixed, occurs less often, or its file is gone. While the baseline lists it, it can come back without failing the audit.",
 	Fix:    "write the baseline again, so that the finding cannot come back unseen",
 	Limits: "Files that were not audited are ignored. Files outside the baseline's directory are known by name only, so equal names share entries.",

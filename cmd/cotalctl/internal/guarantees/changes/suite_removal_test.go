@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// This file follows docs/apply.md#removing-a-whole-policy.
+// This file follows docs/apply.md#remove-a-whole-policy.
 
 var hasNoPolicy = guarantee.On("the recipe is for a policy", onContract)
 

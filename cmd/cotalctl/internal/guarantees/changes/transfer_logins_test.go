@@ -84,7 +84,7 @@ func transferLoginsAfterwards(t *guarantee.T, h transferHarness) {
 	}
 	r := login("revoke", "person.alice", "--auth-timeout", "1ms")
 	want, says := 0, "done: person.alice is disconnected"
-	if slices.Contains(s.line, "restore") { // it leaves a gap: docs/backup.md#after-a-restore
+	if slices.Contains(s.line, "restore") { // it leaves a gap: docs/backup.md#clean-up-after-a-restore
 		want, says = 3, "are not on record"
 	}
 	if r.code != want || !strings.Contains(r.stdout+r.stderr, says) || alice.FlushTimeout(natstest.Patience) == nil {
