@@ -31,7 +31,7 @@ users:
   courier: [main]
 `
 
-// testLeaving follows "Leaving cotalctl" in docs/adopt.md while clients are connected.
+// testLeaving follows "Stop using cotalctl" in docs/adopt.md while clients are connected.
 func testLeaving(t *testing.T, built programs) {
 	t.Run("stock server", func(t *testing.T) {
 		s := newLeavingSpace(t, built)
@@ -82,7 +82,7 @@ func (s *leavingSpace) dial(t *testing.T, folder, user string) (*nats.Conn, erro
 
 // leave runs the section, and then replaces the server, which stop ends, by a stock one.
 func (s *leavingSpace) leave(t *testing.T, stop func()) {
-	blocks := pageConsole.FindAllString(pageSection(t, "adopt.md", "Leaving cotalctl"), -1)
+	blocks := pageConsole.FindAllString(pageSection(t, "adopt.md", "Stop using cotalctl"), -1)
 	if len(blocks) != 2 {
 		t.Fatalf("console blocks, got %d, want the takeover and the later changes", len(blocks))
 	}

@@ -22,7 +22,7 @@ var emergencySection = regexp.MustCompile("(?ms)^### ([^\n]+)\n(?:[^#]*?)^```sh\
 // credential must fail and the current one must work.
 func TestEmergencyPage(t *testing.T) {
 	t.Parallel()
-	_, page, _ := strings.Cut(rig.ReadText(t, "../../../../docs/rotation.md"), "\n## In an emergency\n")
+	_, page, _ := strings.Cut(rig.ReadText(t, "../../../../docs/rotation.md"), "\n## Recover from a leaked or lost key\n")
 	blocks := map[string]string{}
 	for _, m := range emergencySection.FindAllStringSubmatch(page, -1) {
 		blocks[m[1]] = m[2]

@@ -20,12 +20,6 @@ import (
 // readmeURL is where the README's broker listens.
 const readmeURL = "nats://127.0.0.1:4222"
 
-// readmeConf is the configuration whose audit the README shows.
-const readmeConf = `authorization { users: [
-  {user: old-laptop, password: "$2a$11$x"}
-  {user: orders, password: "$2a$11$x", permissions: {publish: "orders.>", subscribe: "_INBOX_orders.>"}}
-] }`
-
 // readme returns the README's policy, which is its first YAML block, and the cotalctl commands above and below that block.
 func readme(t *testing.T) (policy []byte, above, below []shownLine) {
 	page, err := readPage("README.md")
@@ -33,8 +27,7 @@ func readme(t *testing.T) (policy []byte, above, below []shownLine) {
 	block := page.blocks[slices.IndexFunc(page.blocks, func(b fencedBlock) bool { return b.language == "yaml" })]
 	commands := slices.DeleteFunc(page.lines, func(l shownLine) bool { return !l.isCotalctl() })
 	split := slices.IndexFunc(commands, func(l shownLine) bool { return l.number > block.number })
-	adopts := slices.IndexFunc(commands, func(l shownLine) bool { return strings.Contains(l.text, " --from ") }) // see as_found.txtar
-	return []byte(block.text), commands[:split], commands[split:adopts]
+	return []byte(block.text), commands[:split], commands[split:]
 }
 
 // runShown runs commands in the working directory, and compares their output with the page. It returns the URL of the broker that they
@@ -58,15 +51,35 @@ func runShown(t *testing.T, commands []shownLine) (url string) {
 // TestReadmeMainJob runs the README's commands above the policy in an empty folder, and connects with the credential that they mint.
 func TestReadmeMainJob(t *testing.T) {
 	_, commands, _ := readme(t)
+	page, err := readPage("README.md")
+	natstest.OK(t, err)
 	t.Chdir(t.TempDir())
-	natstest.OK(t, os.WriteFile("nats.conf", []byte(readmeConf), 0o600))
-	url := runShown(t, commands)
+	lastAudit := len(commands) - 1
+	url := runShown(t, commands[:lastAudit])
+	rig.Command(t, 0, "audit", "--contract", "contract")
+	makeTheMistake(t, page)
+	runShown(t, commands[lastAudit:])
 	if url == "" {
 		t.Fatal("the README starts no broker")
 	}
 	nc, err := nats.Connect(url, nats.UserCredentials("observer.creds"))
 	natstest.OK(t, err)
 	nc.Close()
+}
+
+// makeTheMistake checks that the exported matrix has the README's row, and edits it as the README's diff does.
+func makeTheMistake(t *testing.T, page *manualPage) {
+	t.Helper()
+	const file = "contract/rows-subjects-callers-agents.yaml"
+	block := func(language string) string {
+		return page.blocks[slices.IndexFunc(page.blocks, func(b fencedBlock) bool { return b.language == language })].text
+	}
+	rows := rig.ReadText(t, file)
+	if !strings.Contains(rows, block("yml")) || !strings.Contains(page.prose, file) {
+		t.Fatalf("the README does not name %s, or that file lacks its row", file)
+	}
+	removed, added, _ := strings.Cut(strings.TrimPrefix(block("diff"), "-"), "\n+")
+	natstest.OK(t, os.WriteFile(file, []byte(strings.Replace(rows, removed+"\n", added, 1)), 0o600))
 }
 
 // TestReadme runs the README's policy and its commands unchanged in an empty folder, and then three clients.

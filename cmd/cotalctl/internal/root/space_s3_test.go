@@ -46,7 +46,7 @@ func TestSpaceLostBroker(t *testing.T) {
 	t.Chdir(t.TempDir())
 	page, err := docs.Files.ReadFile("backup.md")
 	natstest.OK(t, err)
-	blocks := fenced.FindAllStringSubmatch(string(page), -1)
+	blocks := fenced.FindAllStringSubmatch(strings.ReplaceAll(string(page), " backups --", " s3://backups/broker-1 --"), -1)
 	restore, serve, _ := strings.Cut(blocks[1][2], "cotalctl broker run")
 	if len(blocks) != 2 || serve != "\n" {
 		t.Fatalf("got %q, want a block that backs up, and one that restores and ends with the broker", blocks)

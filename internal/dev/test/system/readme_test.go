@@ -15,12 +15,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
-// readmeConf is the configuration whose audit the README shows.
-const readmeConf = `authorization { users: [
-  {user: old-laptop, password: "$2a$11$x"}
-  {user: orders, password: "$2a$11$x", permissions: {publish: "orders.>", subscribe: "_INBOX_orders.>"}}
-] }`
-
 // shownCommand captures the arguments of a command, the exit code in its comment, and its output.
 var shownCommand = regexp.MustCompile(`(?m)^\$ cotalctl ([^#\n]+)(?:# exit (\d))?.*\n((?:[^$\x60].*\n)*)`)
 
@@ -56,7 +50,7 @@ func (l *laptop) follow(text string) (url string) {
 func TestReadmeMainJob(t *testing.T) {
 	l := newLaptop(t)
 	text, _, _ := readme(t)
-	l.write("nats.conf", readmeConf)
+	text, _, _ = strings.Cut(text, "```diff\n") // the edit and its audit do not depend on the system
 	url := l.follow(text)
 	wantPublish(t, connect(t, url, l.creds("observer.creds")), "anything", false)
 }

@@ -192,7 +192,7 @@ func TestOwnWorkflows(t *testing.T) {
 // move follows "Leave or move".
 func (p teamPage) move(t *testing.T, m *team, location string) {
 	c := m.clone()
-	c.sh(0, p.find(t, "(?s)### Leave or move\\s+`(.*?)`"))
+	c.sh(0, p.find(t, "(?s)## Leave or move the state\\s+`(.*?)`"))
 	c.sh(0, "cotalctl users plain/out/shop --dir plain/dir", `web\.second`)
 	c.sh(1, "git add -n . | grep -E 'creds|nk'")
 	c.sh(0, "rm .cotal; mv plain/dir .cotal; cotalctl state init "+location+" --recipient ci.pub --out plain/out/shop")

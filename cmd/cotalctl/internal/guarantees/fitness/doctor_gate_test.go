@@ -194,11 +194,11 @@ func TestGateTakes(t *testing.T) {
 	rig.Command(t, 0, mint...)
 }
 
-// TestDoctorPageShowsALog checks that the log lines in docs/doctor.md parse.
+// TestDoctorPageShowsALog checks that the log lines in docs/reference/doctor.md parse.
 func TestDoctorPageShowsALog(t *testing.T) {
 	t.Parallel()
 	dir, d := rig.Provisioned(t, "main")
-	_, shown, _ := strings.Cut(rig.ReadText(t, rig.Repo("docs/doctor.md")), "```json\n")
+	_, shown, _ := strings.Cut(rig.ReadText(t, rig.Repo("docs/reference/doctor.md")), "```json\n")
 	shown, _, _ = strings.Cut(shown, "```")
 	natstest.OK(t, os.WriteFile(filepath.Join(dir, "spaces", "main", "log.jsonl"), []byte(shown), 0o600))
 	if log := spaceLog(t, d, "main"); len(log) != 2 {
