@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -39,11 +40,15 @@ func (p *spacePlanner) checkConsumers() error {
 
 // proveConsumers fails if checkConsumers has found anything.
 func (p *spacePlanner) proveConsumers() error {
-	names := p.assessed.With(apply.Unmet)
-	if len(names) == 0 {
+	unmet := slice.Filter(p.assessed.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet })
+	if len(unmet) == 0 {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("the contract is provisioned, but it is not known to be enforced for %s", apply.Names(names)),
-		"the lines with ! say why; let the consumer's client set the new filter, or provision its principal or endpoint again, "+
-			"or delete the consumer (cotalctl explain cluster#repairs); then run this again")
+	hint := "let the consumer's client set the new filter; or delete the consumer (cotalctl explain cluster#repairs), " +
+		"which loses its position, and provision its principal or endpoint again"
+	if unmet[0].Kind == apply.KindStream {
+		hint = "cotalctl doctor shows which consumers do not answer; run this again when they do"
+	}
+	names := apply.Names(p.assessed.With(apply.Unmet))
+	return exit.Refused(fmt.Errorf("the contract is provisioned, but it is not known to be enforced for %s", names), hint)
 }

@@ -2,6 +2,7 @@ package resources_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,6 +47,8 @@ func TestBeyondRows(t *testing.T) {
 	t.Parallel()
 	ownLog := []edit{{"resources.yaml", `"log_{user}", stream: LOG, filter: "{P}.log.>"`, `"log_{user}", stream: LOG, filter: "{P}.log.{user}.>"`}}
 	inline := []edit{row(`profile: writer, consume: {stream: LOG, name: "x_{user}", filter: "{P}.log.{user}.>", verbs: [create]}`)}
+	uses := []edit{row(`profile: writer, consume: {stream: LOG, name: "x_{user}", verbs: [info, next, ack]}`)}
+	uses[0].new = strings.Replace(uses[0].new, "id: X,", "id: USE,", 1)
 	topics := creates("log.*.{topic}")
 	words := append(creates("log.{topic}.open.>"), oneWord)
 	dotted := append(creates("log.{topic}.open"), noWildcards)
@@ -84,6 +87,10 @@ func TestBeyondRows(t *testing.T) {
 		{"a dotted value before another word", dotted, onLog("x_ann", "log.a.b.shut"), "tiny.main.log.a.b.shut"},
 		{"a value inside a token", prefixed, onLog("x_ann", "log.eu-a.>"), ""},
 		{"a wildcard for that token", prefixed, onLog("x_ann", "log.*.>"), "tiny.main.log.*.>"},
+		{"another word inside that token", prefixed, onLog("x_ann", "log.us-a.>"), "tiny.main.log.us-a.>"},
+		{"narrower than a value with wildcards", topics, onLog("x_ann", "log.bob.team.dev.*"), ""},
+		{"narrower than a dotted value", append(creates("log.{topic}.open.>"), noWildcards), onLog("x_ann", "log.a.b.open.c"), ""},
+		{"a row that only uses it", slices.Concat(inline, uses), onLog("x_ann", "log.>"), "tiny.main.log.>"},
 		{"the filters of two rows", two, onLog("x_ann", "log.ann.a", "log.all.b"), ""},
 		{"the filter of neither row", two, onLog("x_ann", "log.ann.a", "log.bob.b"), "tiny.main.log.bob.b"},
 	} {

@@ -174,42 +174,6 @@ func (s *Space) Excess(c Existing) subject.Pattern {
 	return ""
 }
 
-// BeyondRows is [Space.Excess] for a contract. It checks only the consumers whose name the contract declares, and not the standing ones,
-// which every run updates.
-func (s *Space) BeyondRows(c Existing) subject.Pattern {
-	declared := s.Names(c)
-	for _, filter := range c.Config.Filters() {
-		for _, part := range c.parts(filter) {
-			allows := func(d Consumer) bool { return d.Standing || d.admits(string(filter)) || d.covers(part) }
-			if len(declared) > 0 && !slices.ContainsFunc(declared, allows) {
-				return part
-			}
-		}
-	}
-	return ""
-}
-
-// covers reports whether the declared filters select all of part, for a user whose values are the words that part has in their places.
-func (c *Consumer) covers(part subject.Pattern) bool {
-	words := part.Tokens()
-	var granted []subject.Pattern
-	for _, filter := range c.Filters {
-		tokens := strings.Split(filter, ".")
-		for i, token := range tokens {
-			if strings.Contains(token, "{") && i < len(words) && subject.Pattern(words[i]).IsLiteral() {
-				tokens[i] = words[i]
-			}
-		}
-		granted = append(granted, subject.Pattern(strings.Join(tokens, ".")))
-	}
-	return len(c.Filters) == 0 || subject.CoveredBy(part, granted)
-}
-
-// NamesConsumers reports whether a stream can have consumers whose names the contract declares, apart from the standing ones.
-func (s *Space) NamesConsumers(account, stream string) bool {
-	return len(s.namedConsumers[[2]string{account, stream}]) > 0
-}
-
 // leaks reports whether the subjects in part reach a user who may not read them. Any reader can guess a durable's name. A temporary
 // consumer (its name is random) or one on a shared inbox (its users see each other's messages anyway) passes if any user may have it.
 func (s *Space) leaks(c Existing, named bool, part subject.Pattern) (reached bool) {
@@ -294,6 +258,9 @@ func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.
 func (s *Space) Outlives(former *Space, c Existing) bool {
 	return (!c.Durable() || c.deliverTo() != "") && slices.ContainsFunc(former.mayRead(c.stream()), func(name string) bool {
 		now := s.readers[name]
+		if was := former.readers[name]; now == nil && len(was.rows) > 0 { // its rows may have reached any consumer
+			return true
+		}
 		return slices.ContainsFunc(c.Config.Filters(), func(filter subject.Pattern) bool {
 			return slices.ContainsFunc(former.readers[name].reads(c.stream(), filter, nil, true), func(creator values) bool {
 				return now == nil || now.reads(c.stream(), filter, creator, false) == nil
@@ -316,8 +283,15 @@ func (s *Space) MayHaveRead(former *Space, stream string) bool {
 // over logins. former may be nil.
 func ReadAnywhere(s, former *Space, adopted []string) (accounts []string) {
 	for _, name := range cmp.Or(former, &Space{}).readingAny {
-		if s.readers[name].lostRows(former.readers[name]) {
-			accounts = append(accounts, s.readers[name].account)
+		was, now := former.readers[name], s.readers[name]
+		switch {
+		case now.lostRows(was):
+			accounts = append(accounts, now.account)
+		case now != nil:
+		case was.account == former.t.Accounts[0]: // the first account may have another name by now
+			accounts = append(accounts, s.t.Accounts[0])
+		default:
+			accounts = append(accounts, was.account)
 		}
 	}
 	for _, name := range adopted {
