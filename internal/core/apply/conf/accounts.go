@@ -30,14 +30,27 @@ func (s *config) candidates() (names []string) {
 	return names
 }
 
-// keepLeftAccounts keeps apply's login in the accounts that were removed from the policy, as long as it has stores there.
+// keepLeftAccounts keeps apply's login in the accounts that were removed from the policy, as long as it has stores there, or its
+// lines there keep a variable in use.
 func (r *planner) keepLeftAccounts() error {
 	left, err := r.state.LeftAccounts(r.old, r.Policy)
+	left = sorted.Set(left, slice.Filter(r.removedRoles(), func(role string) bool { return r.conf.usesVariable(r.rec.Accounts[role]) }))
 	exists := func(role string) bool { return r.rec.Accounts[role] != "" && r.conf.block(r.rec.Accounts[role]) != nil }
 	r.left = slice.Filter(left, exists)
 	r.Policy = contract.WithEmptyAccounts(r.Policy, r.left)
 	r.topology, _ = r.Policy.Topology("")
 	return err
+}
+
+// removedRoles returns the accounts on record that the policy no longer has. The first and the system account are never removed.
+func (r *planner) removedRoles() []string {
+	if r.old == nil {
+		return nil
+	}
+	stay := slices.Concat(r.topology.Accounts, r.old.Topologies[0].Accounts[:1], []string{contract.SystemAccount})
+	return slice.Filter(sorted.Keys(r.rec.Accounts), func(role string) bool {
+		return !slices.ContainsFunc(stay, func(name string) bool { return strings.EqualFold(name, role) })
+	})
 }
 
 // chooseAccounts maps each account of the policy to an account of the configuration. It never creates one: adding the first accounts block

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -36,17 +37,43 @@ func (r *planner) draftUnchanged() error {
 	return nil
 }
 
-// emptied returns the configuration's names of the removed accounts that have apply's login, and are not among those with leftovers.
+// emptied returns the configuration's names of the removed accounts that have apply's login, and no longer need it.
 func (r *rollout) emptied(withLeftovers []string) []string {
-	roles := slice.Filter(r.left, func(role string) bool { return !slices.Contains(withLeftovers, role) })
+	roles := slice.Filter(r.left, func(role string) bool {
+		return !slices.Contains(withLeftovers, role) && !r.confAfter().usesVariable(r.accounts[role])
+	})
 	return slice.Map(roles, func(role string) string { return r.accounts[role] })
+}
+
+func (r *rollout) confAfter() *config {
+	if r.change != nil {
+		return r.change.after
+	}
+	return r.conf
+}
+
+var variableUse = lazy.Regexp(`: \$([\w-]+)`)
+
+// usesVariable reports whether the policy's users in an account mention a variable of the file. A server refuses one that is unused.
+func (s *config) usesVariable(account string) bool {
+	section := s.sections[place{account, usersKey}]
+	return section != nil && slices.ContainsFunc(variableUse().FindAllStringSubmatch(section.text, -1), func(use []string) bool {
+		return s.defines(use[1])
+	})
 }
 
 // planLeaving announces the work of [rollout.leaveEmptied], as far as the stores were seen.
 func (r *planner) planLeaving() error {
 	withLeftovers, known := r.stores.LeftoverAccounts()
-	if emptied := r.emptied(withLeftovers); known && len(emptied) > 0 {
+	emptied := r.emptied(withLeftovers)
+	r.leaving = known && len(emptied) > 0
+	if r.leaving {
 		r.warn(apply.Change, ownLoginLeaves(emptied)+"; that takes a reload of its own, after all other changes")
+	}
+	for _, role := range r.left {
+		if account := r.accounts[role]; r.confAfter().usesVariable(account) {
+			r.warn(apply.Note, "apply's own login stays in "+account+", where it keeps a variable in use; delete that variable, and apply again")
+		}
 	}
 	return nil
 }

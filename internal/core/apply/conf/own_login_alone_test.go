@@ -160,3 +160,32 @@ func TestOwnLoginLeavesEveryServer(t *testing.T) {
 	f.equal(f.apply(withoutB).Outcome(""), "applied on 3 of 3 servers: n1, n2, n3")
 	f.equal(strings.Count(f.read("accounts.conf"), inventory.OwnLoginNote), 1)
 }
+
+// A run that cannot look for the leftovers must keep the login that a later run needs for them.
+func TestOwnLoginStaysAfterOfflineRemoval(t *testing.T) {
+	t.Parallel()
+	f := running(t, accountsWithStores)
+	f.apply(withB)
+	f.apply(withoutB, func(_ *Target, r *target.Request) {
+		r.Offline = true
+		r.Force = true
+	})
+	f.equal(f.ownLogins(), 2)
+	f.equal(f.apply(withoutB).Leftovers, []string{"S"})
+	natstest.Must(f.try(withoutB, deletingS))(t)
+	f.hasLeftB()
+}
+
+func TestOwnLoginStaysForAVariable(t *testing.T) {
+	t.Parallel()
+	f := running(t, strings.Replace(accountsWithStores, "users: [{user: other", "PW: pw, users: [{user: c, password: $PW}, {user: other", 1))
+	f.apply("accounts: [a, b]\nprofiles: {web: {publish: x}, guest: {account: b, publish: y}}\nusers: {web: [alice], guest: {c: {login: c}}}\n")
+	without := "accounts: [a]\nprofiles: {web: {publish: x}}\nusers: {web: [alice]}\n"
+	plan := f.apply(without, func(_ *Target, r *target.Request) { r.Force = true })
+	f.equal(strings.Contains(strings.Join(plan.Lines(), "\n"), "own login stays in B, where it keeps a variable in use"), true)
+	f.equal(f.apply(without).Pending(), false)
+
+	f.write("nats.conf", strings.Replace(f.read("nats.conf"), "PW: pw, ", "", 1))
+	f.apply(without)
+	f.equal(f.ownLogins(), 1)
+}

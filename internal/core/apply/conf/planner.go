@@ -22,6 +22,7 @@ type planner struct {
 	deleted []*login         // logins deleted by hand since the last run
 	strays  map[string]entry // logins between the marks that are not on record, by id
 	missed  bool             // --replace goes on although the files lack a run
+	leaving bool             // see [planner.planLeaving]
 	draft   draft
 	needs   map[string][]string // see [target.Stores.Needs]
 }
@@ -109,12 +110,13 @@ func (r *planner) finishPlan() error {
 	case len(diff) > 0 || len(r.rec.Ended) > 0 || r.old == nil || len(r.old.Users) != len(r.Policy.Users):
 		r.warn(apply.Change, "only the records in "+r.state.Path("")+" change")
 	}
-	if r.change != nil && len(r.servers) > 0 && r.conf.Root.Get("jetstream").Enabled() {
+	reloads := r.change != nil || r.leaving
+	if reloads && len(r.servers) > 0 && r.conf.Root.Get("jetstream").Enabled() {
 		r.warn(apply.Note, "while a server reloads, a JetStream request or a login can fail once")
 	}
 	if r.conf.callout() != nil {
 		r.plan.NoteCallout()
-		if r.change != nil || len(r.lacking()) > 0 {
+		if reloads || len(r.lacking()) > 0 {
 			r.warn(apply.Note, "the reload disconnects the logins through the callout, and their clients must log in again")
 		}
 	}

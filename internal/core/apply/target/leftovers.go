@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // A store or consumer that is removed from the policy is a leftover. It stays until --delete names it, so that the change can be undone.
@@ -31,10 +32,24 @@ func (s State) LeftAccounts(old, next *contract.Contract) ([]string, error) {
 		return nil, err
 	}
 	accounts := old.Topologies[0].Accounts
-	left := sorted.Set(h.Accounts, slice.Filter(accounts[1:], func(name string) bool { return HasStores(old, name) }))
+	left := sorted.Set(h.Accounts, furtherAccountsWithStores(old))
+	for _, v := range h.Versions {
+		if !v.unchecked() || v.Text == nil {
+			continue
+		}
+		unseen, err := matrix.ParsePolicy(historyFile, v.Text) // the run that replaced it has not looked for its leftovers
+		if err != nil {
+			return nil, s.damagedHistory()
+		}
+		left = sorted.Set(left, furtherAccountsWithStores(unseen))
+	}
 	return slices.DeleteFunc(left, func(name string) bool {
 		return name == accounts[0] || slices.ContainsFunc(next.Topologies[0].Accounts, func(other string) bool { return strings.EqualFold(name, other) })
 	}), nil
+}
+
+func furtherAccountsWithStores(policy *contract.Contract) []string {
+	return slice.Filter(furtherAccounts(policy), func(name string) bool { return HasStores(policy, name) })
 }
 
 // LeftConsumers returns the consumers that are leftovers, each as its account and STREAM/NAME.

@@ -107,14 +107,25 @@ func (s *Stores) givenUp(a provision.Action) string {
 	if lost == nil {
 		return ""
 	}
-	text := "no longer stores " + apply.Names(lost) + ", but keeps the messages that it has; "
+	text := "no longer stores " + apply.Names(lost) + ", but keeps the messages that it has"
+	had := store.Actual.Patterns("subjects")
+	stored := store.Declared.Patterns("subjects")
+	var takers []string
 	for _, other := range s.steps.Actions {
 		isNeighbor := other.Store != nil && other.Account == a.Account && other.Name != a.Name
-		if isNeighbor && subject.AnyOverlap(other.Store.Declared.Patterns("subjects"), store.Actual.Patterns("subjects")) {
-			return text + "stream " + other.Name + " takes over, and can miss a message that is sent during the change"
+		if isNeighbor && subject.AnyOverlap(other.Store.Declared.Patterns("subjects"), had) {
+			takers = append(takers, other.Name)
+			stored = append(stored, other.Store.Declared.Patterns("subjects")...)
 		}
 	}
-	return text + "no stream of the policy takes over, so a JetStream publish to those subjects will fail"
+	if takers == nil {
+		return text + "; no stream of the policy takes over, so a JetStream publish to those subjects will fail"
+	}
+	text += "; stream " + apply.Names(takers) + " takes over, and can miss a message that is sent during the change"
+	if rest := resources.Uncovered(had, stored); rest != "" {
+		text += "; no stream stores all of " + string(rest) + ", so a JetStream publish there can fail"
+	}
+	return text
 }
 
 // describeNew adds the plan item for a new store or consumer. fleeting means that it lives only in the embedded broker's memory.
@@ -123,7 +134,7 @@ func (s *Stores) describeNew(item apply.Item, declaredBefore, fleeting bool) {
 	case declaredBefore && fleeting:
 		s.addEdits(item)
 	case declaredBefore:
-		s.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server, and will be created again")
+		s.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server, and will be created")
 	case fleeting:
 		s.Plan.Warn(apply.Note, item.Kind, item.Name, "in memory: cotalctl broker run recreates it at each start; on other servers run apply")
 		fallthrough
