@@ -64,7 +64,7 @@ var (
 	idWord     = lazy.Regexp(`[A-Z0-9]+`)
 )
 
-const policyHint = "cotalctl explain policy lists every key"
+const policyHint = "cotalctl explain reference/policy-keys lists every key"
 
 func (p *policy) read(root source.Node) {
 	p.m = root.Map(policyKeys...)

@@ -12,7 +12,7 @@ import (
 // policyOps maps each short operation of a profile to the method that expands one of its items into rows.
 //
 // To add an operation, add a method that calls grant and list it here. Then add its key to schema/policy.part.json and describe it in
-// docs/policy.md. If its rows need to be exempt from an audit check, see internal/core/audit/checks/policy_wording.go.
+// docs/reference/policy-keys.md. If its rows need to be exempt from an audit check, see internal/core/audit/checks/policy_wording.go.
 var policyOps = map[string]func(*policyProfile, source.Node){
 	"publish": (*policyProfile).publish, "request": (*policyProfile).publish, "subscribe": (*policyProfile).subscribe,
 	"serve": (*policyProfile).serve, "consume": (*policyProfile).consume, "read": (*policyProfile).read, "kv": (*policyProfile).kv,

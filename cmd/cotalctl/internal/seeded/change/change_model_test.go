@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// This file is the model of the change test: what docs/policy.md lets a user do. It uses no code of cotalctl.
+// This file is the model of the change test: what docs/reference/policy-keys.md lets a user do. It uses no code of cotalctl.
 
 // changeSubjects are all subjects on which the test publishes.
 var changeSubjects = func() (subjects []string) {

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// This file has the rules of docs/policy.md that random policies would often break. They only keep invalid policies rare.
+// This file has the rules of docs/reference/policy-keys.md that random policies would often break. They only keep invalid policies rare.
 
 func (p changePolicy) valid() bool {
 	for i, s := range p.Stores {
