@@ -47,6 +47,22 @@ func TestSplitPages(t *testing.T) {
 	}
 }
 
+// A heading that a page has lost leads to its new places, and a heading that it still has to itself.
+func TestMovedHeadings(t *testing.T) {
+	t.Parallel()
+	pages := shipped(t)
+	for cited, want := range map[string]string{
+		"apply#consumers-in-the-way": "(apply#consumers-in-the-way has moved: cotalctl explain reference/apply#consumers-in-the-way)",
+		"docs/ci.md#baseline":        "(ci#baseline has moved: cotalctl explain ci#fail-only-on-new-findings)",
+		"apply#roll-back":            "## Roll back",
+	} {
+		got, _, _ := strings.Cut(pages.Text(pages.Cited(cited)), "\n")
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", cited, diff)
+		}
+	}
+}
+
 // Each place in the table of old names is a file, or a heading of one, and no old name hides behind a page of today.
 func TestMovedPlacesExist(t *testing.T) {
 	t.Parallel()
