@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
@@ -121,7 +122,7 @@ func (c *ApplyCmd) run(a *app.App) error {
 		c.offerDeletion(a, plan)
 	}
 	if err == nil && plan.Pending() && !c.Plan {
-		c.suggest(a, req)
+		c.suggest(a, req, plan)
 	}
 	return err
 }
@@ -155,9 +156,9 @@ func (c *ApplyCmd) offerDeletion(a *app.App, plan *apply.Plan) {
 }
 
 // suggest prints the next step after a change. It suggests mint only for a space directory.
-func (c *ApplyCmd) suggest(a *app.App, req target.Request) {
+func (c *ApplyCmd) suggest(a *app.App, req target.Request, plan *apply.Plan) {
 	policy := req.Policy
-	profiles := contract.DeclaredProfiles(policy)
+	profiles := slice.Filter(contract.DeclaredProfiles(policy), func(name string) bool { return needsCredential(plan, name) })
 	switch {
 	case len(c.AsFound) > 0:
 		a.Next("your policy file would tighten %s again: correct its lines, or remove them and rename at_most to as_found", apply.Names(c.AsFound))
@@ -177,6 +178,15 @@ func (c *ApplyCmd) suggest(a *app.App, req target.Request) {
 		}
 		a.Next("cotalctl %s%s", app.MintCommand(policy.Profiles[profiles[0]]), where)
 	}
+}
+
+// needsCredential reports whether a run has added a profile, or has made credentials of it useless.
+func needsCredential(plan *apply.Plan, profile string) bool {
+	added := func(i apply.Item) bool {
+		return i.Kind == apply.KindProfile && i.Name == profile && i.Mark == apply.Add && i.Text == ""
+	}
+	reissued := func(r apply.Reissue) bool { return r.Profile == profile }
+	return slices.ContainsFunc(plan.Items, added) || slices.ContainsFunc(plan.Reissue, reissued)
 }
 
 func (c *ApplyCmd) noServer(a *app.App) string {

@@ -89,6 +89,10 @@ func (c *RotateSigningKeyCmd) run(a *app.App) error {
 		return err
 	}
 	defer s.Close()
+	if s.ProfilesSign() {
+		fmt.Fprintln(a.Stderr, "cotalctl: warning: in a policy, the key of each profile signs its users, and this command replaces none of those; "+
+			"see cotalctl explain rotation#replace-the-signing-key-of-a-profile")
+	}
 	if c.RemoveOld {
 		delivered := func(name string) ([]space.Delivered, error) { return jobs.Delivered(a.Work, name) }
 		change, err := s.RemoveOldKey(c.Account, c.Abandon, delivered)

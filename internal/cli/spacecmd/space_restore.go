@@ -311,7 +311,8 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 }
 
 func (c *spaceRestoreCmd) prepare(a *app.App, req space.Request, r *restoration) error {
-	next := "start the servers on the output of cotalctl broker config" + a.Repeat("dir") + ", then run this with --server in place of --prepare"
+	next := "start the servers on the output of cotalctl broker config" + a.Repeat("dir") + ", then run this with --server in place of --prepare, " +
+		"or move the space there"
 	if c.OperatorKey != "" {
 		req.Creds = c.Creds
 		req = space.Under(withKeyFile(space.Operator{}, c.OperatorKey), req)

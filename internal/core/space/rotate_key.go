@@ -79,6 +79,9 @@ func (s *Space) rotation(account string, dropOld bool) (*rotation, error) {
 	return o, o.refresh(dropOld)
 }
 
+// ProfilesSign reports whether the space is a policy's, whose users are signed by the keys of their profiles and not by the account's.
+func (s *Space) ProfilesSign() bool { return s.applied() }
+
 // AddKey plans to add a new signing key next to the old one, in one account or in all for "".
 func (s *Space) AddKey(account string) (*Change, error) {
 	o, err := s.rotation(account, false)

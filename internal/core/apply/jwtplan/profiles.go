@@ -2,11 +2,13 @@ package jwtplan
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -86,6 +88,10 @@ func (r *Planner) planFull() {
 
 // reviewKey decides whether a recorded scoped key stays. If the key is dropped, the users that it signed stop working.
 func (r *Planner) reviewKey(k keydir.ScopedKey, users []keydir.Issued) error {
+	if k.Name != k.Profile && r.Req.Policy.Profiles[k.Name] != nil { // a profile's own key has its name
+		return exit.Refused(fmt.Errorf("profile %s has the name of a scoped key of profile %s; nothing was changed", k.Name, k.Profile),
+			"give the profile another name, or first run cotalctl deprovision scoped "+k.Name)
+	}
 	hasSeed, err := r.Usable(k)
 	if err != nil {
 		return err
