@@ -25,9 +25,10 @@ func judgeUndeclared(j *judging) []Result {
 			if actual != nil {
 				r.Got += ", " + captures(actual)
 			}
-			if actual != nil && j.expect.Shape.Made(actual.Config) {
+			left := actual != nil && j.expect.Shape.Made(actual.Config)
+			if left && actual.Config["republish"] == nil { // apply takes that setting from a stream that it leaves
 				r.Status = Pass
-				r.Got = "it was removed from the policy"
+				r.Got += "; its metadata says that it was removed from the policy"
 				r.Hint = "it keeps its messages for a revert; to delete it, run " + j.provisioner() + " --delete " + show.Arg(storeName(name))
 			}
 			if name == j.expect.Scratch {

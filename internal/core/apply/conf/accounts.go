@@ -175,7 +175,7 @@ func (r *planner) noAccount(name string) error {
 	switch {
 	case name == r.Account:
 		return exit.Usage(fmt.Errorf("--account must be one of %s, not %q", known, name), "")
-	case len(r.topology.Accounts) == 1:
+	case len(r.topology.Accounts)-len(r.left) == 1:
 		return refusal(at, "the configuration has several accounts: "+known, "name one with --account NAME")
 	}
 	return refusal(r.position("accounts"), r.Path+" has no account "+name+", and apply does not create accounts",

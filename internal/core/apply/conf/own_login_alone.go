@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 )
 
 // This file changes apply's own logins and no other line, in a step before or after the change of a run.
@@ -52,14 +52,16 @@ func (r *rollout) confAfter() *config {
 	return r.conf
 }
 
-var variableUse = lazy.Regexp(`: \$([\w-]+)`)
-
 // usesVariable reports whether the policy's users in an account mention a variable of the file. A server refuses one that is unused.
 func (s *config) usesVariable(account string) bool {
-	section := s.sections[place{account, usersKey}]
-	return section != nil && slices.ContainsFunc(variableUse().FindAllStringSubmatch(section.text, -1), func(use []string) bool {
-		return s.defines(use[1])
-	})
+	users := place{account, usersKey}
+	section := s.sections[users]
+	return section != nil && slices.ContainsFunc(s.entries(users), func(e entry) bool { return section.holds(e.span) && s.hasVariable(e.span) })
+}
+
+func (s *config) hasVariable(span *natsconf.Span) bool {
+	name, isVariable := strings.CutPrefix(s.texts[span.File][span.Start:span.End], "$")
+	return isVariable && s.defines(name) || slices.ContainsFunc(span.Children, s.hasVariable)
 }
 
 // planLeaving announces the work of [rollout.leaveEmptied], as far as the stores were seen.
@@ -72,7 +74,8 @@ func (r *planner) planLeaving() error {
 	}
 	for _, role := range r.left {
 		if account := r.accounts[role]; r.confAfter().usesVariable(account) {
-			r.warn(apply.Note, "apply's own login stays in "+account+", where it keeps a variable in use; delete that variable, and apply again")
+			r.warn(apply.Note, "apply's own login stays in "+account+", where it keeps a variable in use; "+
+				"once nothing else needs that variable, delete it, and apply again")
 		}
 	}
 	return nil

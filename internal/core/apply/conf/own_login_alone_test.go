@@ -178,7 +178,7 @@ func TestOwnLoginStaysAfterOfflineRemoval(t *testing.T) {
 
 func TestOwnLoginStaysForAVariable(t *testing.T) {
 	t.Parallel()
-	f := running(t, strings.Replace(accountsWithStores, "users: [{user: other", "PW: pw, users: [{user: c, password: $PW}, {user: other", 1))
+	f := running(t, strings.Replace(accountsWithStores, "users: [{user: other", "PW: pw, users: [{user: c, password = $PW}, {user: other", 1))
 	f.apply("accounts: [a, b]\nprofiles: {web: {publish: x}, guest: {account: b, publish: y}}\nusers: {web: [alice], guest: {c: {login: c}}}\n")
 	without := "accounts: [a]\nprofiles: {web: {publish: x}}\nusers: {web: [alice]}\n"
 	plan := f.apply(without, func(_ *Target, r *target.Request) { r.Force = true })

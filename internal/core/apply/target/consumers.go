@@ -394,7 +394,7 @@ func (s *Stores) confirmDeleted(asked []*consumer) error {
 
 // remember trims the history to what a later run needs to find the consumers that violate the policy, or may come to violate it.
 func (s *Stores) remember() error {
-	h := &history{Schema: historySchema, Away: s.rememberAway()}
+	h := &history{Schema: historySchema, Away: s.rememberAway(), Accounts: s.unseenWithStores()}
 	for _, v := range s.history.Versions {
 		kept := &version{Text: v.Text, Adopted: v.Adopted, Until: v.Until}
 		for _, c := range s.consumers {

@@ -43,7 +43,8 @@ func (s State) LeftAccounts(old, next *contract.Contract) ([]string, error) {
 		}
 		left = sorted.Set(left, furtherAccountsWithStores(unseen))
 	}
-	return slices.DeleteFunc(left, func(name string) bool {
+	slices.SortStableFunc(left, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
+	return slices.DeleteFunc(slices.CompactFunc(left, strings.EqualFold), func(name string) bool {
 		return name == accounts[0] || slices.ContainsFunc(next.Topologies[0].Accounts, func(other string) bool { return strings.EqualFold(name, other) })
 	}), nil
 }
@@ -93,6 +94,9 @@ func (s *Stores) planLeftovers() {
 	s.consumers = slices.DeleteFunc(s.consumers, func(c *consumer) bool { return c.deleted })
 	for _, name := range s.req.Delete {
 		switch left, exists := found[name]; {
+		case !exists && len(s.unseenWithStores()) > 0:
+			s.Plan.Warn(apply.Refused, apply.KindPolicy, s.Plan.Policy,
+				"refused: --delete "+name+": it may be in account "+apply.Names(s.unseenWithStores())+", whose stores cannot be listed")
 		case !exists && s.logged(name): // the command is repeated, perhaps after a kill
 			s.Plan.Warn(apply.Note, apply.KindPolicy, s.Plan.Policy, "--delete "+name+": it is gone already")
 		case !exists:
@@ -108,6 +112,7 @@ func (s *Stores) LeftoverAccounts() (accounts []string, known bool) {
 	if s.steps == nil || !s.compared || s.blind != nil || s.req.Offline {
 		return nil, false
 	}
+	accounts = s.unseenWithStores()
 	for _, c := range s.consumers {
 		if c.left {
 			accounts = slice.AppendNew(accounts, c.Account)
@@ -121,6 +126,14 @@ func (s *Stores) LeftoverAccounts() (accounts []string, known bool) {
 		}
 	}
 	return accounts, true
+}
+
+// unseenWithStores returns the accounts that could not be asked, and in which an earlier version may have left something.
+func (s *Stores) unseenWithStores() []string {
+	return slice.Filter(s.Unseen, func(account string) bool {
+		had := func(v *version) bool { return v.shape != nil && v.shape.HasStreams(account, s.isFirst(account)) }
+		return slices.Contains(s.history.Accounts, account) || slices.ContainsFunc(s.history.Versions, had)
+	})
 }
 
 // logged reports whether the log knows a store or consumer.

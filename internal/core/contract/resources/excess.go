@@ -224,6 +224,13 @@ func (s *Space) Lost(former *Space, c Existing) subject.Pattern {
 			}
 		}
 	}
+	mayHaveMade := func(name string) bool {
+		was := former.readers[name]
+		return former.isAt(was, c) && was.lostReach(s.readers[name])
+	}
+	if s.ToOwnInbox(c) && slices.ContainsFunc(former.readingAny, mayHaveMade) { // the inbox may be another profile's by now
+		return Inherited(s, s.byInbox.Overlapping(c.deliverTo()), c)
+	}
 	return ""
 }
 
@@ -257,8 +264,11 @@ func (r *reader) lost(was *reader, c Existing, named bool, filter, part subject.
 // now, a later version can again grant its creator the inbox or the pull requests.
 func (s *Space) Outlives(former *Space, c Existing) bool {
 	return (!c.Durable() || c.deliverTo() != "") && slices.ContainsFunc(former.mayRead(c.stream()), func(name string) bool {
-		now := s.readers[name]
-		if was := former.readers[name]; now == nil && len(was.rows) > 0 { // its rows may have reached any consumer
+		was, now := former.readers[name], s.readers[name]
+		if !former.isAt(was, c) {
+			return false
+		}
+		if was.lostReach(now) {
 			return true
 		}
 		return slices.ContainsFunc(c.Config.Filters(), func(filter subject.Pattern) bool {
@@ -267,6 +277,19 @@ func (s *Space) Outlives(former *Space, c Existing) bool {
 			})
 		})
 	})
+}
+
+// isAt reports whether a profile of this version is in the account of a consumer.
+func (s *Space) isAt(r *reader, c Existing) bool {
+	return strings.EqualFold(r.account, c.Account) || c.First && r.account == s.t.Accounts[0]
+}
+
+// lostReach is [reader.lostRows] from the side of the old profile. now is nil if the profile was removed.
+func (r *reader) lostReach(now *reader) bool {
+	if now == nil {
+		return r.admin || len(r.rows) > 0
+	}
+	return now.lostRows(r)
 }
 
 // lostRows reports whether the profile has lost grants that may have reached any stream.
