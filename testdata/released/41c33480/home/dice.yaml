@@ -1,0 +1,2 @@
+endpoint: com.acme.dice
+commands: [{name: roll}]

@@ -1,0 +1,1 @@
+- {code: C001, kind: setting, on: [EVENTS], min-age: 24h, severity: error}

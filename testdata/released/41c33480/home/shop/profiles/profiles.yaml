@@ -1,0 +1,4 @@
+writer:
+  lifetime: 36500d
+  params:
+    user: user

@@ -1,0 +1,1 @@
+- {id: EVENT-POST, profile: writer, publish: "{P}.events.{user}"}
