@@ -90,7 +90,7 @@ func (c *RotateSigningKeyCmd) run(a *app.App) error {
 	}
 	defer s.Close()
 	if s.ProfilesSign() {
-		fmt.Fprintln(a.Stderr, "cotalctl: warning: in a policy, the key of each profile signs its users, and this command replaces none of those; "+
+		fmt.Fprintln(a.Stderr, "cotalctl: warning: in a policy, the keys of the profiles sign most users, and this command replaces none of those; "+
 			"see cotalctl explain rotation#replace-the-signing-key-of-a-profile")
 	}
 	if c.RemoveOld {

@@ -79,7 +79,7 @@ func (s *Space) rotation(account string, dropOld bool) (*rotation, error) {
 	return o, o.refresh(dropOld)
 }
 
-// ProfilesSign reports whether the space is a policy's, whose users are signed by the keys of their profiles and not by the account's.
+// ProfilesSign reports whether the space is a policy's, where the account's key signs only full credentials.
 func (s *Space) ProfilesSign() bool { return s.applied() }
 
 // AddKey plans to add a new signing key next to the old one, in one account or in all for "".

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -72,7 +73,9 @@ func (t Target) newRollout(req target.Request) (_ target.Rollout, err error) {
 		}
 		all := t.accounts()
 		exists := func(role string) bool { return slices.Contains(all, accountFor(role, all)) }
-		req.Policy = contract.WithEmptyAccounts(req.Policy, slice.Filter(left, exists))
+		spellings := slice.Group(slice.Filter(left, exists), strings.ToLower)
+		left = slice.Map(sorted.Values(spellings), func(names []string) string { return names[0] })
+		req.Policy = contract.WithEmptyAccounts(req.Policy, left)
 		if r.rec, err = readRecord(r.state); err != nil {
 			return err
 		}

@@ -25,7 +25,8 @@ const Left = "was removed from the policy, but is not deleted"
 
 const waitingMessage = "waiting message"
 
-// LeftAccounts returns the accounts that next no longer has, and in which the policy may have leftovers. old may be nil.
+// LeftAccounts returns the accounts that next no longer has, and in which the policy may have leftovers. old may be nil. A name
+// whose case has changed is there in each spelling.
 func (s State) LeftAccounts(old, next *contract.Contract) ([]string, error) {
 	h, err := s.storedHistory()
 	if err != nil || old == nil {
@@ -43,8 +44,7 @@ func (s State) LeftAccounts(old, next *contract.Contract) ([]string, error) {
 		}
 		left = sorted.Set(left, furtherAccountsWithStores(unseen))
 	}
-	slices.SortStableFunc(left, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
-	return slices.DeleteFunc(slices.CompactFunc(left, strings.EqualFold), func(name string) bool {
+	return slices.DeleteFunc(left, func(name string) bool {
 		return name == accounts[0] || slices.ContainsFunc(next.Topologies[0].Accounts, func(other string) bool { return strings.EqualFold(name, other) })
 	}), nil
 }

@@ -214,8 +214,16 @@ func (r *reader) spared(c Existing) bool { return c.NoCeilings && r.limited }
 func (s *Space) Lost(former *Space, c Existing) subject.Pattern {
 	lines := s.Names(c)
 	c.Pulled = c.Pulled && (!c.Durable() || len(former.Names(c)) > 0)
+	mayHaveMade := func(name string) bool {
+		was := former.readers[name]
+		return former.isAt(was, c) && was.lostReach(s.readers[name])
+	}
+	inherited := s.ToOwnInbox(c) && slices.ContainsFunc(former.readingAny, mayHaveMade) // the inbox may be another profile's by now
 	for _, filter := range c.Config.Filters() {
 		for _, part := range c.parts(filter) {
+			if inherited && s.leaks(c, len(lines) > 0, part) {
+				return part
+			}
 			lost := func(name string) bool {
 				return s.readers[name].lost(former.readers[name], c, len(lines) > 0, filter, part)
 			}
@@ -223,13 +231,6 @@ func (s *Space) Lost(former *Space, c Existing) subject.Pattern {
 				return part
 			}
 		}
-	}
-	mayHaveMade := func(name string) bool {
-		was := former.readers[name]
-		return former.isAt(was, c) && was.lostReach(s.readers[name])
-	}
-	if s.ToOwnInbox(c) && slices.ContainsFunc(former.readingAny, mayHaveMade) { // the inbox may be another profile's by now
-		return Inherited(s, s.byInbox.Overlapping(c.deliverTo()), c)
 	}
 	return ""
 }
