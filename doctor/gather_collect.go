@@ -308,7 +308,9 @@ func (g *gathering) progress() {
 	if g.o.Progress == nil {
 		return
 	}
-	v := newView(g.snap)
+	servers := *g.snap
+	servers.Accounts = nil // this can run after each answer, so it must not go through the accounts
+	v := newView(&servers)
 	done, what := 0, ""
 	for _, m := range v.members {
 		waiting := g.unanswered(m.ID)

@@ -158,7 +158,8 @@ func (c *ApplyCmd) offerDeletion(a *app.App, plan *apply.Plan) {
 // suggest prints the next step after a change. It suggests mint only for a space directory.
 func (c *ApplyCmd) suggest(a *app.App, req target.Request, plan *apply.Plan) {
 	policy := req.Policy
-	profiles := slice.Filter(contract.DeclaredProfiles(policy), func(name string) bool { return needsCredential(plan, name) })
+	lacking := withoutCredentials(plan)
+	profiles := slice.Filter(contract.DeclaredProfiles(policy), func(name string) bool { return lacking[name] })
 	switch {
 	case len(c.AsFound) > 0:
 		a.Next("your policy file would tighten %s again: correct its lines, or remove them and rename at_most to as_found", apply.Names(c.AsFound))
@@ -180,13 +181,18 @@ func (c *ApplyCmd) suggest(a *app.App, req target.Request, plan *apply.Plan) {
 	}
 }
 
-// needsCredential reports whether a run has added a profile, or has made credentials of it useless.
-func needsCredential(plan *apply.Plan, profile string) bool {
-	added := func(i apply.Item) bool {
-		return i.Kind == apply.KindProfile && i.Name == profile && i.Mark == apply.Add && i.Text == ""
+// withoutCredentials returns the profiles that a run has added, or whose credentials it has made useless.
+func withoutCredentials(plan *apply.Plan) map[string]bool {
+	profiles := map[string]bool{}
+	for _, i := range plan.Items {
+		if i.Kind == apply.KindProfile && i.Mark == apply.Add && i.Text == "" {
+			profiles[i.Name] = true
+		}
 	}
-	reissued := func(r apply.Reissue) bool { return r.Profile == profile }
-	return slices.ContainsFunc(plan.Items, added) || slices.ContainsFunc(plan.Reissue, reissued)
+	for _, r := range plan.Reissue {
+		profiles[r.Profile] = true
+	}
+	return profiles
 }
 
 func (c *ApplyCmd) noServer(a *app.App) string {
