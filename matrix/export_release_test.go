@@ -17,7 +17,7 @@ import (
 // A merge takes each byte in which the ancestor differs from what the user got for an edit of the user's.
 func TestExportReleaseWritesWhatWasReleased(t *testing.T) {
 	t.Parallel()
-	const shipped110 = "d56d6dbb/shipped.tar.gz"
+	const shipped110 = "728ae18b/shipped.tar.gz"
 	for _, tc := range []struct{ name, release, archive, folder string }{
 		{"cotal-v0.5", "0.4", "11778fe8/cotal-v0.5.tar.gz", "cotal-v0.5/"},
 		{"cotal-v0.5", "1.0.0", "55d30804/shipped.tar.gz", "shipped/v0.5/"},
