@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // refusal returns why the login may not ask for HEALTHZ, or "".
@@ -80,9 +81,6 @@ func (h *Health) offlineOn(m *member) (faults []Fault) {
 	return faults
 }
 
-// reportsWriteErrors is the first version whose HEALTHZ reports a failed write.
-const reportsWriteErrors = "2.14.0"
-
 // unreported lists the faults that the servers would not tell a system login.
 func (j *judging) unreported() (out []string) {
 	var old, clustered bool
@@ -90,12 +88,11 @@ func (j *judging) unreported() (out []string) {
 		if m.varz == nil || m.varz.JetStream == nil {
 			continue
 		}
-		reports, known := atLeastVersion(m.Version, reportsWriteErrors)
-		old = old || known && !reports
+		old = old || !serverfacts.ReportsWriteErrors.MayHoldOn(m.Version)
 		clustered = clustered || m.varz.meta() != nil
 	}
 	if old {
-		out = append(out, "failed writes (servers before "+reportsWriteErrors+" do not report them)")
+		out = append(out, "failed writes (servers before "+serverfacts.ReportsWriteErrors.Releases[0].From+" do not report them)")
 	}
 	if clustered && j.snap.Health.Survey {
 		out = append(out, "streams that are offline after a downgrade (a cluster tells only a login of their account)")

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
-	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // judgeOwnView (D064) reports whether JetStream serves an ordinary login, and whether its account can have further streams.
@@ -118,7 +118,7 @@ func judgeConnections(j *judging) []Result {
 // enabledRemotesUp reports whether a server says that each of its leaf node remotes is connected or disabled. VARZ lists a disabled one
 // like any other.
 func (h *Health) enabledRemotesUp(m *member) bool {
-	if !census.KnowsRemotesUp(m.Version) || len(h.Remotes) == 0 {
+	if !serverfacts.ChecksLeafRemotes.HoldsOn(m.Version) || len(h.Remotes) == 0 {
 		return false
 	}
 	z, _ := h.Remotes[0].good(m.ID)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
 
@@ -25,10 +26,9 @@ func hasLogin(nc *nats.Conn) bool {
 		o.UserInfo != nil || o.TLSCertCB != nil || o.TLSConfig != nil && len(o.TLSConfig.Certificates) > 0
 }
 
-// knownOrdinary reports whether the server has said that the connection is not of the system account. Servers do from 2.12 on.
+// knownOrdinary reports whether the server has said that the connection is not of the system account.
 func knownOrdinary(nc *nats.Conn) bool {
-	tells, _ := atLeastVersion(nc.ConnectedServerVersion(), "2.12")
-	return tells && !nc.IsSystemAccount()
+	return serverfacts.NamesSystemAccount.HoldsOn(nc.ConnectedServerVersion()) && !nc.IsSystemAccount()
 }
 
 // asUser reads what an ordinary user can see: its account's JetStream, streams and consumers.

@@ -12,9 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/mod/semver"
-
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // Conn is a client connection. ServerID and CID identify it; a server has a new ID after each start.
@@ -133,7 +132,7 @@ func (r *reply) page(account string, filtered, withLeaves bool) (conns []Conn, e
 	case data.Total == nil || data.Connections == nil || !filtered && *data.Total != len(data.Connections):
 		err = fmt.Errorf("%w: server %s did not list all its connections", ErrIncomplete, s.Name)
 	}
-	showsTags := showsLoginTags(s.Version)
+	showsTags := serverfacts.ShowsCalloutTags.HoldsOn(s.Version)
 	for _, info := range data.Connections {
 		switch {
 		case info.Kind == "Leafnode" && !withLeaves:
@@ -149,12 +148,6 @@ func (r *reply) page(account string, filtered, withLeaves bool) (conns []Conn, e
 		}
 	}
 	return conns, err
-}
-
-// showsLoginTags reports whether a nats-server release is known to show the tags of a callout's JWT.
-func showsLoginTags(version string) bool {
-	v := "v" + version
-	return semver.Compare(v, "v2.15.3") >= 0 || semver.MajorMinor(v) == "v2.14" && semver.Compare(v, "v2.14.11") >= 0
 }
 
 // userKey reads the subject of a JWT that the server has verified.

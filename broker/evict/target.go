@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // target selects connections by their tags.
@@ -51,8 +53,8 @@ func (t target) filter(conns []Conn, err error) ([]Conn, error) {
 		case t.matches(c):
 			found = append(found, c)
 		case c.TagsUnknown && err == nil:
-			err = fmt.Errorf("%w: server %s does not show the tags of logins such as connection %d; upgrade it to 2.14.11, 2.15.3 or newer",
-				ErrUntagged, c.ServerName, c.CID)
+			err = fmt.Errorf("%w: server %s does not show the tags of logins such as connection %d; upgrade it to %s",
+				ErrUntagged, c.ServerName, c.CID, serverfacts.ShowsCalloutTags.Since())
 		}
 	}
 	return found, err

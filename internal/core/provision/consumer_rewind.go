@@ -7,11 +7,10 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/mod/semver"
-
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -20,14 +19,12 @@ import (
 // would pass them again. The pause ends by itself, so a run can be killed at each step.
 
 const (
-	rewindSince = "v2.14"
 	rewindPause = time.Minute
 	ackPatience = 2 * time.Second // for the workers to finish what they hold
 )
 
 func canRewind(c *jsplan.ConsumerInfo) bool {
-	version := fmt.Sprint("v", c.Config.Metadata()["_nats.ver"])
-	return semver.Compare(semver.MajorMinor(version), rewindSince) >= 0
+	return serverfacts.ResetsConsumers.HoldsOn(fmt.Sprint(c.Config.Metadata()["_nats.ver"]))
 }
 
 func pauseRequest(stream, name string) string { return "CONSUMER.PAUSE." + stream + "." + name }

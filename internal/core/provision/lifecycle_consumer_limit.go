@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // defaultConsumers is a stream's consumer limit on servers from 2.15 on, if neither the stream nor its account sets one.
@@ -97,15 +98,8 @@ func (c *Conn) consumerLimit(ctx context.Context, own, copies int64) (int64, err
 		return min(own, limit), nil
 	case own > 0 || limit > 0:
 		return max(own, limit), nil
-	case c.hasDefault():
+	case serverfacts.LimitsConsumersByDefault.HoldsOn(c.nc.ConnectedServerVersion()):
 		return defaultConsumers, nil
 	}
 	return 0, nil
-}
-
-// hasDefault reports whether the server has a default consumer limit, which versions from 2.15 on do.
-func (c *Conn) hasDefault() bool {
-	var major, minor int
-	_, err := fmt.Sscanf(c.nc.ConnectedServerVersion(), "%d.%d", &major, &minor)
-	return err == nil && (major > 2 || major == 2 && minor >= 15)
 }

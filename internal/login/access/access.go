@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // The kinds of [Identity].
@@ -102,7 +103,7 @@ func (s *Session) reachable(ctx context.Context, coverage *Coverage) []Identity 
 		} else if !old[c.ServerID] {
 			old[c.ServerID] = true
 			coverage.miss(Problem{Reason: "servers", Detail: "server " + c.ServerName + " does not show the tags of logins",
-				Hint: "upgrade it to 2.14.11, 2.15.3 or newer"})
+				Hint: "upgrade it to " + serverfacts.ShowsCalloutTags.Since()})
 		}
 	}
 	slices.SortFunc(holders, func(a, b Identity) int {

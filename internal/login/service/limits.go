@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
-	"golang.org/x/mod/semver"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // Reasons for which a connection does not fit its profile.
@@ -20,13 +20,7 @@ const (
 	reasonOldServer      = "server_too_old"
 )
 
-const upgradeHint = "upgrade to nats-server 2.14.11, 2.15.3 or newer"
-
-// appliesLimits reports whether a server is known to apply the limits and tags of a callout's user JWT. Older ones ignore them.
-func appliesLimits(version string) bool {
-	v := "v" + version
-	return semver.Compare(v, "v2.15.3") >= 0 || semver.MajorMinor(v) == "v2.14" && semver.Compare(v, "v2.14.11") >= 0
-}
+var upgradeHint = "upgrade to nats-server " + serverfacts.AppliesCalloutLimits.Since()
 
 // checkLimits enforces the profile's connection types and source networks itself, so that the service logs the reason. It also refuses the
 // login if the profile has a limit that neither the service nor this server version can enforce.
@@ -43,7 +37,7 @@ func checkLimits(p *contract.Profile, request *jwt.AuthorizationRequest) error {
 	case len(p.SourceNetworks) > 0 && !inNetworks(client.Host, p.SourceNetworks):
 		return refuse(reasonSourceNetwork, "allow the client's network in the profile",
 			"the address %q is not in %s", client.Host, strings.Join(p.SourceNetworks, " or "))
-	case appliesLimits(version):
+	case serverfacts.AppliesCalloutLimits.HoldsOn(version):
 		return nil
 	case p.Subs > 0 || p.MaxPayload > 0:
 		return refuse(reasonOldServer, upgradeHint+", or move the limits from the profile to the account",

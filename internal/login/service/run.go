@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 const (
@@ -54,7 +55,7 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 		return connect.To(ctx, servers, slices.Concat(reconnectForever(name, quiet), []nats.Option{s.config.Keys.Login()}, options)...)
 	})
 	defer stopTending()
-	if version := conn.ConnectedServerVersion(); !appliesLimits(version) {
+	if version := conn.ConnectedServerVersion(); !serverfacts.AppliesCalloutLimits.HoldsOn(version) {
 		s.log.Warn("the server may ignore the tags and limits of logins", "version", version, "hint", upgradeHint)
 	}
 	s.log.Info("ready", append([]any{"url", connect.Redacted(conn.ConnectedUrl()), "space", s.config.Keys.Space}, attrs...)...)

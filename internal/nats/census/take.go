@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"golang.org/x/mod/semver"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
@@ -84,16 +84,6 @@ func Take(ctx context.Context, nc *nats.Conn, wait time.Duration, now func() tim
 	return c, cmp.Or(ctx.Err(), err)
 }
 
-// KnowsRemotesUp reports whether a version of the server can be asked by HEALTHZ if its enabled leaf node remotes are connected. An older
-// one ignores the question, and so always says yes.
-func KnowsRemotesUp(version string) bool {
-	since := "v2.15.3"
-	if strings.HasPrefix(version, "2.14.") {
-		since = "v2.14.11"
-	}
-	return semver.Compare("v"+version, since) >= 0
-}
-
 // dropDisabled forgets the remotes that are disabled, which VARZ lists like any other. Where a server does not tell, they count as down.
 func (t *taking) dropDisabled(ctx context.Context, c *Census) {
 	waiting := slice.Filter(c.Home().Members, (*Server).missesHub)
@@ -105,7 +95,8 @@ func (t *taking) dropDisabled(ctx context.Context, c *Census) {
 	for _, s := range waiting {
 		var health struct{ Status string }
 		answer := answers[s.ID]
-		if json.Unmarshal(answer.Data, &health) == nil && health.Status == "ok" && KnowsRemotesUp(answer.Server.Version) {
+		asked := serverfacts.ChecksLeafRemotes.HoldsOn(answer.Server.Version) // an older server ignores the question, and says ok
+		if json.Unmarshal(answer.Data, &health) == nil && health.Status == "ok" && asked {
 			s.Dials = slice.Filter(s.Dials, s.hasLeafIn)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // Restore creates a stream from its snapshot, and returns once every replica has the data. A failed restore may leave a partial stream.
@@ -191,7 +192,7 @@ func (c *Client) remake(ctx context.Context, s Stream, d Durable) (placed bool, 
 	if placed || from == 1 {
 		return true, nil
 	}
-	return atLeast(c.Conn.ConnectedServerVersion(), resetSince) &&
+	return serverfacts.ResetsConsumers.HoldsOn(c.Conn.ConnectedServerVersion()) &&
 		c.request(ctx, "CONSUMER.RESET."+id, map[string]uint64{"seq": from}, nil, c.Timeout) == nil, nil
 }
 

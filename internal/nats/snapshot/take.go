@@ -12,26 +12,16 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"golang.org/x/mod/semver"
+
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
-// formatSince is the first server version whose snapshots contain messages rather than one server's files. Such snapshots cover memory streams,
-// and durables on any server of a cluster. Earlier versions cannot read them.
-const formatSince = "2.15"
-
-// resetSince is the first version that can move a durable to a sequence.
-const resetSince = "2.14"
-
-func atLeast(version, floor string) bool {
-	return semver.Compare(semver.MajorMinor("v"+version), "v"+floor) >= 0
-}
-
-func newFormat(version string) bool { return atLeast(version, formatSince) }
+func newFormat(version string) bool { return serverfacts.SnapshotsMessages.HoldsOn(version) }
 
 // ReadBy returns an error unless a server of the given version can restore the stream's snapshot.
 func (s Stream) ReadBy(version string) error {
 	if newFormat(s.Server) && !newFormat(version) {
-		return fmt.Errorf("nats-server %s cannot read the snapshots of %s; use %s or newer", version, s.Server, formatSince)
+		return fmt.Errorf("nats-server %s cannot read the snapshots of %s; use %s", version, s.Server, serverfacts.SnapshotsMessages.Since())
 	}
 	return nil
 }
