@@ -91,7 +91,7 @@ func (c *ApplyCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	if err := a.Work.CheckFirst(c.start(a, req.Policy)); err != nil {
+	if err := a.Work.CheckFirst(a.Ctx, c.start(a, req)); err != nil {
 		return err
 	}
 	job := &jobs.Apply{Policy: rollout.Policy{Options: c.Rollout(a, c.Yes, "apply?"), Target: into, NoServer: c.noServer(a)},
@@ -109,7 +109,7 @@ func (c *ApplyCmd) run(a *app.App) error {
 	}
 	plan, err := job.Run(&req)
 	if plan != nil && !c.Plan && (err == nil || plan.Applied) {
-		a.Work.Trace(c.start(a, req.Policy))
+		a.Work.Trace(c.start(a, req))
 	}
 	err = c.stillAdmitted(a, job.Revokes, plan, err)
 	if plan != nil && c.JSON() {

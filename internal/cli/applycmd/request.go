@@ -1,6 +1,7 @@
 package applycmd
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -98,8 +99,12 @@ func (c *ApplyCmd) choose(a *app.App, home string, files *policyfiles.Files, kep
 	return files, nil
 }
 
-func (c *ApplyCmd) start(a *app.App, policy *contract.Contract) workspace.Start {
-	s := workspace.Start{Kind: "policy", Name: policy.Name, Environment: contract.EnvironmentOf(policy), File: c.File}
+func (c *ApplyCmd) start(a *app.App, req target.Request) workspace.Start {
+	s := workspace.Start{Kind: "policy", Name: req.Policy.Name, Environment: contract.EnvironmentOf(req.Policy), File: c.File}
+	s.Changes = func(dir string) bool {
+		applied, err := target.State{Home: space.Target{Dir: dir}.Home(), Policy: s.Name}.AppliedText()
+		return err != nil || !bytes.Equal(policyfiles.Plain(req.Text), policyfiles.Plain(applied))
+	}
 	s.Instead = func(flags string) string {
 		return "cotalctl apply " + show.Arg(c.File) + flags + a.Reach() + a.Repeat("env", "out")
 	}

@@ -69,7 +69,7 @@ func (c *ProvisionSpaceCmd) run(a *app.App) error {
 		return err
 	}
 	req.Creds, req.Fit = c.Creds, new(c.FitFlags.Before(a, "provision space", servers))
-	if err := a.Work.CheckFirst(c.Start()); err != nil {
+	if err := a.Work.CheckFirst(a.Ctx, c.Start()); err != nil {
 		return err
 	}
 	changer := c.Changer(a)
@@ -90,7 +90,9 @@ func (c *ProvisionSpaceCmd) run(a *app.App) error {
 
 // Start describes the run for [workspace.Workspace.CheckFirst].
 func (c *ProvisionSpaceCmd) Start() workspace.Start {
-	return workspace.Start{Kind: "space", Name: c.Name, Instead: func(flags string) string { return "it with" + flags }}
+	return workspace.Start{Kind: "space", Name: c.Name,
+		Instead: func(flags string) string { return "it with" + flags },
+		Changes: func(dir string) bool { return c.Choice().Changes(dir, c.Name) }}
 }
 
 // Consent returns the harm that the flags agree to.

@@ -264,7 +264,7 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 	req := c.target(a, servers, r.Space)
 	start := workspace.Start{Kind: "space", Name: r.Space}
 	if !a.Given["dir"] {
-		_ = a.Work.CheckFirst(start) // it only prints a note
+		_ = a.Work.CheckFirst(a.Ctx, start) // it only prints a note
 	}
 	if c.Prepare {
 		return c.prepare(a, req, r)

@@ -38,6 +38,17 @@ func (f Choice) digest(rec Record) string {
 	return keydir.ContractVersion(contractTexts(path))
 }
 
+// Changes reports whether the choice, as a new directory would take it, differs from what a space was last provisioned with. It is true if
+// that cannot be read.
+func (f Choice) Changes(dir, name string) bool {
+	rec, errRecord := Recorded(dir, name)
+	version, errVersion := rec.version()
+	if errRecord != nil || errVersion != nil {
+		return true
+	}
+	return f.digest(Record{}) != cmp.Or(version, Choice{}.digest(rec))
+}
+
 // LoadContract loads an embedded contract by name, a policy file, or a contract directory.
 func LoadContract(name string) (*contract.Contract, error) {
 	embedded := matrix.EmbeddedNames()

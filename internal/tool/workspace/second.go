@@ -2,6 +2,7 @@ package workspace
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -140,10 +142,31 @@ type Start struct {
 	File        string // of a policy, or ""
 	// Instead returns the command that goes to a known deployment with these flags. If it is nil, no run is refused.
 	Instead func(flags string) string
+	// Changes reports whether the run would change the deployment in a space directory. It is needed with Instead.
+	Changes func(dir string) bool
 }
 
-// CheckFirst names a known deployment if the run starts a second one. It refuses that unless the user has chosen the target.
-func (w *Workspace) CheckFirst(s Start) error {
+// misses reports whether servers would go on with what a place has, if the run was meant for that place and went elsewhere. A directory that
+// has never named a server may be a trial. It counts only while its own broker runs, and lacks the run's change.
+func (s Start) misses(ctx context.Context, p Place) bool {
+	if p.Dir == "" {
+		return s.Kind == "policy" // only apply has a flag for such a target
+	}
+	pointer, _ := state.ReadPointer(p.Dir)
+	d, err := keydir.OpenRecords(p.Dir)
+	if pointer != nil || err != nil {
+		return true
+	}
+	servers, errServers := d.Servers()
+	remembered, errConnection := readConnection(Local(p.Dir).record())
+	unreadable := errServers != nil || errConnection != nil
+	named := len(servers) > 0 || remembered.URL != ""
+	return unreadable || named || d.Serving(ctx) != nil && s.Changes(p.Dir)
+}
+
+// CheckFirst names a known deployment if the run starts a second one. It refuses that if the user has not chosen the target, and servers
+// would miss the run.
+func (w *Workspace) CheckFirst(ctx context.Context, s Start) error {
 	here := Place{Dir: w.Dir, Target: w.Target}
 	if here.holds(s.Name) {
 		return nil
@@ -166,18 +189,30 @@ func (w *Workspace) CheckFirst(s Start) error {
 	if len(rivals) == 0 {
 		return nil
 	}
-	all := sorted.Set(slice.Map(rivals, func(p Place) string { return strings.TrimSpace(p.Flags()) }))
-	first := fmt.Sprintf("%s %s was applied with %s", s.Kind, s.Name, textfmt.Some(all, 3))
 	if chosen {
-		fmt.Fprintf(w.notes, "cotalctl: note: %s; this run is for another deployment\n", first)
+		fmt.Fprintf(w.notes, "cotalctl: note: %s; this run is for another deployment\n", s.appliedTo(rivals))
 		return nil
 	}
-	instead := "run " + s.Instead(rivals[0].Flags())
-	if len(all) > 1 || s.Environment != rivals[0].Environment {
+	served := slice.Filter(rivals, func(p Place) bool { return s.misses(ctx, p) })
+	if len(served) == 0 {
+		fmt.Fprintf(w.notes, "cotalctl: warning: %s; this run starts another deployment in %s, with keys of its own\n",
+			s.appliedTo(rivals), show.Path(w.Dir))
+		return nil
+	}
+	instead := "run " + s.Instead(served[0].Flags())
+	if len(flagsOf(served)) > 1 || s.Environment != served[0].Environment {
 		instead = "name the target of " + cmp.Or(s.Environment, "this run") + " with --dir, --conf or --nsc"
 	}
-	return exit.Refused(fmt.Errorf("%s, and this run would start a second deployment; nothing was changed", first),
+	return exit.Refused(fmt.Errorf("%s, and this run would start a second deployment; nothing was changed", s.appliedTo(served)),
 		"for a second one, add --dir "+show.Arg(w.Dir)+"; otherwise "+instead)
+}
+
+func (s Start) appliedTo(places []Place) string {
+	return fmt.Sprintf("%s %s was applied with %s", s.Kind, s.Name, textfmt.Some(flagsOf(places), 3))
+}
+
+func flagsOf(places []Place) []string {
+	return sorted.Set(slice.Map(places, func(p Place) string { return strings.TrimSpace(p.Flags()) }))
 }
 
 // place returns the workspace with paths that hold in any working directory.

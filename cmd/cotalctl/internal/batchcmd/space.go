@@ -59,7 +59,7 @@ func (r *batchRun) provisionSpace(l *batchLine, c *spacecmd.ProvisionSpaceCmd) {
 	req.Creds, req.Fit = r.Creds, r.fit()
 	if _, absent := os.Stat(r.Dir); err == nil && absent != nil { // a search for each of many spaces would be slow
 		c.Name = l.result.Space
-		err = r.app.Work.CheckFirst(c.Start())
+		err = r.app.Work.CheckFirst(r.app.Ctx, c.Start())
 	}
 	if err == nil {
 		err = r.shared.Edit(func(env *space.Env) (*space.Space, error) { return space.Open(env, req, space.ToProvision) }, func(s *space.Space) error {
