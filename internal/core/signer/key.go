@@ -18,6 +18,8 @@ import (
 
 // Key is an [nkeys.KeyPair] without a seed. Its holder is only asked when it signs.
 type Key struct {
+	// The public half answers the methods that newer releases of nkeys add. One returns a type that older releases lack.
+	nkeys.KeyPair
 	raw    ed25519.PublicKey
 	public string
 }
@@ -28,7 +30,11 @@ func New(kind nkeys.PrefixByte, raw ed25519.PublicKey) (*Key, error) {
 	if err != nil || len(raw) != ed25519.PublicKeySize {
 		return nil, errors.New("the key is no Ed25519 key")
 	}
-	return &Key{raw: raw, public: string(public)}, nil
+	half, err := nkeys.FromPublicKey(string(public))
+	if err != nil {
+		return nil, fmt.Errorf("%q is not a public nkey", public)
+	}
+	return &Key{KeyPair: half, raw: raw, public: string(public)}, nil
 }
 
 // Named returns the key with a public nkey.
@@ -94,6 +100,14 @@ func (k *Key) Sign(text []byte) (signature []byte, err error) {
 			"it must sign the whole message with plain Ed25519")
 	}
 	return signature, nil
+}
+
+// SignWithContext is [Key.Sign] for nkeys 0.5 and later. As there, an Ed25519 key takes only the empty context.
+func (k *Key) SignWithContext(text []byte, context string) ([]byte, error) {
+	if context != "" {
+		return nil, fmt.Errorf("key %s is an Ed25519 key, which cannot sign with a context", k.public)
+	}
+	return k.Sign(text)
 }
 
 // Verify implements [nkeys.KeyPair].

@@ -13,7 +13,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -193,5 +195,34 @@ func TestPublicKeys(t *testing.T) {
 		if diff := cmp.Diff(c.want, outcome(err)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
+	}
+}
+
+// The methods of nkeys.KeyPair differ between releases, so this test calls whichever the linked one has.
+func TestEveryMethodOfAPair(t *testing.T) {
+	held := sshagent.NewKeys(1)[0]
+	key := must.Get(signer.New(nkeys.PrefixByteAccount, held.Public().(ed25519.PublicKey)))
+	seeded := must.Get(nkeys.FromRawSeed(nkeys.PrefixByteAccount, held.Seed()))
+	defer signer.Lend([]crypto.Signer{held}, []ed25519.PublicKey{key.Raw()})()
+	differs := []string{"Seed", "PrivateKey", "Wipe"}
+	for method := range reflect.TypeFor[nkeys.KeyPair]().Methods() {
+		if slices.Contains(differs, method.Name) {
+			continue
+		}
+		var args []reflect.Value
+		for in := range method.Type.Ins() {
+			args = append(args, reflect.Zero(in))
+		}
+		got := reflect.ValueOf(key).MethodByName(method.Name).Call(args)
+		want := reflect.ValueOf(seeded).MethodByName(method.Name).Call(args)
+		for i := range want {
+			if !reflect.DeepEqual(got[i].Interface(), want[i].Interface()) {
+				t.Errorf("%s: got %v, want %v, as from the key with its seed", method.Name, got[i], want[i])
+			}
+		}
+	}
+	_, err := key.SignWithContext(nil, "a context")
+	if err == nil {
+		t.Error("got a signature with a context, want an error")
 	}
 }
