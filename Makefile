@@ -37,7 +37,7 @@ packages = $(sort $(patsubst %/,./%,$(dir $(patsubst ./%,%,$1))))
 .PHONY: build env tour test test-rest test-integration test-commands test-guarantees test-packages \
 	test-race race-stores race-services soak soak-slow soak-long \
 	soak-flood soak-seeds soak-load lint gofmt plain vet staticcheck release installed fuzz bench mutants demo interop clients client-calls \
-	client-programs team browser browser-lint browser-tests conda openssh wine pictures fixtures drift api check clean always
+	client-programs team browser browser-lint browser-tests conda openssh wine pictures fixtures drift newest api check clean always
 
 build:
 	@GO="$(GO)" bash .ci/build "$(BIN)"
@@ -230,6 +230,10 @@ fixtures:
 
 drift:
 	GO="$(GO)" .ci/drift
+
+# Links the newest nats-server, jwt and nkeys, and checks the fixtures, the broker facts and the probe. Go fetches the release of Go that they need.
+newest:
+	.ci/newest
 
 # Compares the exported Go API with that of the released versions; docs/compatibility.md says what is promised.
 api:

@@ -40,7 +40,7 @@ jobs:
       - if: github.event_name == 'schedule' || inputs.slow
         run: >-
           SLOW=1 bash .ci/run build drift test test-rest test-commands test-guarantees test-packages tour demo interop clients team
-          test-race mutants installed api lint
+          test-race newest mutants installed api lint
       - if: failure()
         uses: actions/upload-artifact@v7
         with: {name: ci-logs, path: bin/ci, retention-days: 7}

@@ -25,6 +25,11 @@ var (
 	packageDir          = must.Get(os.Getwd())
 	environ             = os.Environ()
 	userCache, errCache = os.UserCacheDir()
+
+	// .ci/newest sets these.
+	givenFlags    = os.Getenv("GOFLAGS")
+	givenBin      = os.Getenv("TEST_BIN")
+	givenCotalctl = os.Getenv("TEST_COTALCTL")
 )
 
 // Go returns a go command that runs in the folder of the test's package. It calls [Uncached].
@@ -36,7 +41,17 @@ func Go(args ...string) *exec.Cmd {
 func goCommand(args ...string) *exec.Cmd {
 	cmd := exec.Command("go", args...)
 	cmd.Dir, cmd.Env = packageDir, slices.Clone(environ)
+	if givenFlags != "" && inOtherModule(args) {
+		cmd.Env = append(cmd.Env, "GOFLAGS="+givenFlags+" -modfile=") // that of .ci/newest only fits this module
+	}
 	return cmd
+}
+
+// inOtherModule reports whether a go command is about a released module, or runs in the folder of interop.
+func inOtherModule(args []string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool {
+		return strings.Contains(arg, "@v") || slices.Contains(strings.Split(filepath.ToSlash(arg), "/"), "interop")
+	})
 }
 
 func output(cmd *exec.Cmd) (string, error) {

@@ -1,6 +1,7 @@
 package binaries
 
 import (
+	"cmp"
 	"path"
 	"path/filepath"
 	"runtime"
@@ -13,10 +14,17 @@ var repository = sync.OnceValues(func() (string, error) {
 	return output(goCommand("list", "-m", "-f", "{{.Dir}}", "github.com/cotalctl/cotalctl"))
 })
 
-// Cotalctl brings bin/cotalctl up to date, as make build does, and returns its path.
-func Cotalctl() (string, error) { return Build("cmd/cotalctl") }
+// Cotalctl brings bin/cotalctl up to date, as make build does, and returns its path. TEST_COTALCTL names another program instead.
+func Cotalctl() (string, error) {
+	if givenCotalctl != "" {
+		Uncached()
+		return givenCotalctl, nil
+	}
+	return Build("cmd/cotalctl")
+}
 
 // Build is [Cotalctl] for the program in any folder of the repository, with more flags of go build. It calls [Uncached].
+// TEST_BIN names a folder to use in place of bin.
 func Build(folder string, flags ...string) (string, error) {
 	Uncached()
 	return once(folder, func() (string, error) {
@@ -24,7 +32,7 @@ func Build(folder string, flags ...string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		bin := filepath.Join(root, "bin")
+		bin := cmp.Or(givenBin, filepath.Join(root, "bin"))
 		program := filepath.Join(bin, executable(path.Base(folder)))
 		return program, locked(bin, func() error {
 			_, err := output(goCommand(slices.Concat([]string{"build", "-C", filepath.Join(root, folder), "-o", program}, flags)...))

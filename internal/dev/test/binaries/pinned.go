@@ -15,8 +15,14 @@ import (
 // ServerPackage is the stock nats-server.
 const ServerPackage = "github.com/nats-io/nats-server/v2"
 
-// Server returns the path of the stock nats-server, at the version that the tests link.
-func Server() (string, error) { return Pinned(".", ServerPackage) }
+// Server returns the path of the stock nats-server, at the version that the tests link. TEST_SERVER names another version, such as 2.15.4.
+func Server() (string, error) {
+	version := os.Getenv("TEST_SERVER") // read here, so that Go's test cache notices it
+	if version != "" {
+		return Release(ServerPackage, version)
+	}
+	return Pinned(".", ServerPackage)
+}
 
 // Nats returns the path of the stock nats command, at the version of the module interop. It calls [Uncached].
 func Nats() (string, error) {
