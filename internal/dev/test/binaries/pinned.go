@@ -3,12 +3,14 @@ package binaries
 import (
 	"crypto/sha256"
 	"fmt"
+	goversion "go/version"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
 	"runtime"
 
+	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
 )
 
@@ -42,19 +44,49 @@ func Pinned(folder, pkg string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		return kept(pkg, fmt.Sprintf("%.6x", sha256.Sum256([]byte(versions))), goCommand("install", "-C", folder, pkg))
+		return kept(pkg, fmt.Sprintf("%.6x", sha256.Sum256([]byte(versions))), func() (*exec.Cmd, error) {
+			return goCommand("install", "-C", folder, pkg), nil
+		})
 	})
 }
 
-// Release returns the path of a released program, built with its own dependencies and the Go release that it asks for.
+// newerGo builds the releases that the tests' own Go is too old for. GOTOOLCHAIN=auto would download whichever patch is newest that day.
+const newerGo = "go1.27.3"
+
+// Release returns the path of a released program, built with its own dependencies. The package must be the root of its module.
 func Release(pkg, version string) (string, error) {
-	install := goCommand("install", pkg+"@v"+version)
-	install.Env = append(install.Env, "GOTOOLCHAIN=auto")
-	return kept(pkg, version, install)
+	return kept(pkg, version, func() (*exec.Cmd, error) {
+		needs, err := neededGo(pkg + "@v" + version)
+		if err != nil {
+			return nil, err
+		}
+		install := goCommand("install", pkg+"@v"+version)
+		if goversion.Compare(needs, runtime.Version()) > 0 {
+			install.Env = append(install.Env, "GOTOOLCHAIN="+newerGo)
+		}
+		return install, nil
+	})
+}
+
+// neededGo returns the oldest Go that builds a module. It reads go.mod itself, because go list omits a version that is too new for it.
+func neededGo(release string) (string, error) {
+	file, err := output(goCommand("list", "-m", "-f", "{{.GoMod}}", release))
+	if err != nil {
+		return "", err
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	parsed, err := modfile.ParseLax(file, text, nil)
+	if err != nil || parsed.Go == nil {
+		return "", err
+	}
+	return "go" + parsed.Go.Version, nil
 }
 
 // kept returns a program from the user's cache folder, which all clones share. It runs the go install command if the program is missing.
-func kept(pkg, version string, install *exec.Cmd) (string, error) {
+func kept(pkg, version string, command func() (*exec.Cmd, error)) (string, error) {
 	if errCache != nil {
 		return "", errCache
 	}
@@ -65,6 +97,10 @@ func kept(pkg, version string, install *exec.Cmd) (string, error) {
 	return program, locked(dir, func() error {
 		if _, err := os.Stat(program); err == nil {
 			return nil
+		}
+		install, err := command()
+		if err != nil {
+			return err
 		}
 		staging := filepath.Join(dir, "new") // a killed build must not leave half a program
 		defer os.RemoveAll(staging)
