@@ -11,11 +11,11 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/binaries"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
-// supported lists the oldest and newest release of each supported nats-server line, and the embedded release. docs/compatibility.md names
-// them.
-var supported = []string{"2.12.0", "2.12.15", "2.14.0", "2.14.11", "2.15.0", "2.15.3", "2.15.4"}
+// supported lists the releases that the tests run on. docs/compatibility.md names them.
+var supported = serverfacts.Supported
 
 // TestSupportedServers checks that the documentation lists exactly the tested releases.
 func TestSupportedServers(t *testing.T) {

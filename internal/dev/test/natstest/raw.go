@@ -42,7 +42,12 @@ func (s *Server) Login(t testing.TB, c Creds) []string {
 
 func (s *Server) dial(t testing.TB, c Creds) (*Raw, Reply) {
 	t.Helper()
-	conn := Must(net.DialTimeout("tcp", s.Addr().String(), Patience))(t)
+	return dialRaw(t, s.Addr().String(), c)
+}
+
+func dialRaw(t testing.TB, address string, c Creds) (*Raw, Reply) {
+	t.Helper()
+	conn := Must(net.DialTimeout("tcp", address, Patience))(t)
 	t.Cleanup(func() { conn.Close() })
 	r := &Raw{Must(raw.Open(conn, Patience))(t), t}
 	sig := base64.RawURLEncoding.EncodeToString(c.sign(t, []byte(r.Info.Nonce)))
