@@ -24,8 +24,11 @@ type Evaluator struct {
 	bound    *Scope // the scope of holder
 }
 
-// maxOpenProfiles bounds the cache: hostile tags can ask for any number of entries.
-const maxOpenProfiles = 64
+// The cache has room for some forms of each profile, and for further entries, of which hostile tags can ask for any number.
+const (
+	cachedPerProfile = 4
+	cachedBesides    = 64
+)
 
 // NewEvaluator returns an evaluator for a contract in one topology.
 func NewEvaluator(c *contract.Contract, t *contract.Topology) *Evaluator {
@@ -72,7 +75,7 @@ func (e *Evaluator) Open(p *contract.Profile, space string, stated map[string]st
 	}
 	o := e.profiles[string(key)]
 	if o == nil {
-		if len(e.profiles) >= maxOpenProfiles {
+		if len(e.profiles) >= cachedPerProfile*len(e.c.Profiles)+cachedBesides {
 			clear(e.profiles)
 		}
 		o = &openProfile{}

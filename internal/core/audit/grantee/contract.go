@@ -78,6 +78,8 @@ type Space struct {
 	Name   string
 	Scope  *compile.Scope // nil if the name is invalid; Contract.Problems then has the error
 	Stores *deputy.Stores
+
+	untrusted *untrustedGrants // filled on first use
 }
 
 // MaxCachedSpaces limits how many spaces are cached, because hostile input can name any number of them.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
-	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -81,14 +80,4 @@ func (h *Grantee) stated() map[string]string {
 		}
 	}
 	return values
-}
-
-// UntrustedRows lists the rows, of any untrusted profile, that can produce the grant g for some parameter values.
-func (h *Grantee) UntrustedRows(g subject.Grant) (rows []string) {
-	for _, name := range h.Contract.Untrusted {
-		if set, err := h.Contract.Eval.Open(h.Contract.Profiles[name], cmp.Or(h.Space, h.Contract.SampleSpace), nil); err == nil {
-			rows = deputy.Union(rows, set.Rows(Dir(g.Dir), false, g.Entry)...)
-		}
-	}
-	return rows
 }
