@@ -43,6 +43,8 @@ type Config struct {
 	Stream func(path string, most int64) ([]byte, error)
 	// ControlLine is the max_control_line of the servers. If it is 0, the limit comes from the server configurations in the input.
 	ControlLine int
+	// ServerVersion is the version of all servers, such as "2.15.4". Without it or running servers, the audit assumes the worst supported one.
+	ServerVersion string
 	// Provisioned lists the operator and account JWTs in space directories. [Paths] links users to these JWTs but does not audit the JWTs.
 	Provisioned []string
 	Rules       Ruler // the user's own rules; may be nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
@@ -36,6 +37,9 @@ type run struct {
 func newRun(cfg Config) (r *run, err error) {
 	r = &run{Context: checks.Context{Now: cfg.Now, ControlLine: cfg.ControlLine, Dropped: cfg.Unnamed}, cfg: cfg,
 		rules: map[string]*invariants.Rules{}, verdicts: map[grantee.Class]*verdict{}, profiles: map[string]bool{}, deputies: deputyTable{}}
+	if cfg.ServerVersion != "" {
+		r.Versions = []string{cfg.ServerVersion}
+	}
 	if cfg.Contract != nil {
 		if r.Contract, err = grantee.NewContract(cfg.Contract, cfg.Topology, cfg.Space); err != nil {
 			return nil, err
@@ -59,6 +63,7 @@ func newContractRun(what string, cfg Config) (*run, error) {
 // estate audits everything that was read.
 func (r *run) estate(e *inventory.Estate) (*Report, error) {
 	r.Estate = e
+	r.Versions = sorted.Set(r.Versions, e.Versions())
 	for _, o := range e.Operators {
 		r.addHits(&owner{Origin: o.Origin}, r.Run(o))
 	}
@@ -154,7 +159,7 @@ func (r *run) judge(h *grantee.Grantee) *verdict {
 	if !r.cfg.NoDeputies {
 		v.deputies = deputiesOf(h)
 	}
-	for _, hit := range append(checks.RunSet(h), r.violations(h)...) {
+	for _, hit := range append(r.Applying(checks.RunSet(h)), r.violations(h)...) {
 		v.findings = append(v.findings, newFinding(h, hit))
 	}
 	if v.everything = findCauses(v.findings); h.Maker != nil && h.Profile != nil && !v.everything {

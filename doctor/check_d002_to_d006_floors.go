@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golang.org/x/mod/semver"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // judgeVersion (D002) fails on a server that is older than the contract allows.
@@ -16,17 +20,24 @@ func judgeVersion(j *judging) []Result {
 	return j.perServer(">= "+j.floors.Version, func(m *member) (string, Status, string) { return compareVersion(m.Version, j.floors.Version) })
 }
 
-// judgeHardened (D003) always passes. A server older than Floors.Hardened works, but gets a hint because it has known security holes.
+// judgeHardened (D003) always passes. A server with known security holes works, but gets a hint. So does one below Floors.Hardened.
 func judgeHardened(j *judging) []Result {
-	hardened := j.floors.Hardened
-	if hardened == "" {
+	if j.floors.Hardened == "" {
 		return nil
 	}
+	hardened := serverfacts.Hardened()
+	if stricter, _ := atLeastVersion(j.floors.Hardened, hardened); stricter {
+		hardened = j.floors.Hardened
+	}
 	return j.perServer(">= "+hardened+" (advice)", func(m *member) (string, Status, string) {
-		if above, ok := atLeastVersion(m.Version, hardened); !ok || !above {
-			return m.Version + ", below the hardened version", Pass, "upgrade this server to " + hardened + " or newer, which closes known holes"
+		if above, _ := atLeastVersion(m.Version, hardened); above {
+			return m.Version, Pass, ""
 		}
-		return m.Version, Pass, ""
+		hint := "upgrade this server to " + hardened + " or newer, which closes known holes"
+		if holes := slice.Map(serverfacts.Holes(m.Version), func(f *serverfacts.Fact) string { return f.Text }); len(holes) > 0 {
+			hint += ": " + strings.Join(holes, "; ")
+		}
+		return m.Version + ", below the hardened version", Pass, hint
 	})
 }
 

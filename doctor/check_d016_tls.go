@@ -5,13 +5,8 @@ import (
 	"net"
 	"slices"
 	"time"
-)
 
-// Remaining validity at which a certificate gets a note, and at which it fails. Automatic renewal starts when a third of a certificate's
-// life is left, so with a twelfth left it is evidently not working. A long life does not make these times longer.
-const (
-	certNote, certNoteShare = 30 * 24 * time.Hour, 3
-	certFail, certFailShare = 7 * 24 * time.Hour, 12
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 )
 
 // judgeTLS (D016) checks when certificates expire, and notes server-to-server listeners without TLS.
@@ -28,20 +23,20 @@ func judgeTLS(j *judging) []Result {
 		var f verdict
 		clean := "no TLS"
 		for i, c := range certs[m.ID] {
-			left := c.NotAfter.Sub(j.snap.Taken)
-			life, known := j.life(m, c)
+			began, known := j.began(m, c)
+			state := expiry.Item{Kind: expiry.Certificate, From: began, Until: c.NotAfter}.State(j.snap.Taken)
 			got := fmt.Sprintf("%s until %s", c.Listener, c.NotAfter.UTC().Format(time.RFC3339))
 			if i == 0 {
 				clean = got
 			}
 			switch {
-			case left <= 0:
+			case state == expiry.Expired:
 				f.fail(got+" (expired)", "renew the certificate of this server, then reload it")
-			case left < min(certFail, life/certFailShare):
+			case state == expiry.Overdue:
 				f.fail(got, "renew the certificate of this server, then reload it")
-			case left < min(certNote, life/certNoteShare):
+			case state == expiry.Due:
 				f.note(got, "the certificate expires soon: renew it")
-			case left < certNote && !known:
+			case c.NotAfter.Sub(j.snap.Taken) < expiry.Month && !known:
 				f.note(got, "unless it is meant to live so short, renew it: no server says when its life began")
 			}
 		}
@@ -52,15 +47,15 @@ func judgeTLS(j *judging) []Result {
 	})
 }
 
-// life returns the lifetime of a certificate that some server has presented. VARZ has only the expiry, so for any other it returns the least
-// that is certain: the time since the server has loaded it.
-func (j *judging) life(m *member, c Certificate) (life time.Duration, known bool) {
+// began returns when the life of a certificate began, if some server has presented it. VARZ has only the expiry, so for any other it returns
+// the latest time that is possible: when the server loaded it.
+func (j *judging) began(m *member, c Certificate) (at time.Time, known bool) {
 	for _, id := range slices.Concat(j.snap.Identities, j.snap.Named) {
 		if id.NotAfter.Equal(c.NotAfter) && !id.NotBefore.IsZero() {
-			return c.NotAfter.Sub(id.NotBefore), true
+			return id.NotBefore, true
 		}
 	}
-	return c.NotAfter.Sub(m.varz.Loaded), false // the longest duration, in a snapshot without that time
+	return m.varz.Loaded, false // zero in a snapshot without that time
 }
 
 // certificates returns the certificates that m reported in VARZ or presented when dialed, the earliest expiry first.

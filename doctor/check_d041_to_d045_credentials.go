@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 )
 
 // perFile returns a check's result for each credential file. judge returns "" as got if the check does not apply. An invalid file, or one
@@ -30,13 +32,14 @@ func judgeExpiry(j *judging) []Result {
 		if c.Unread != "" || c.Expires == 0 {
 			return "", Skip, ""
 		}
-		end := time.Unix(c.Expires, 0).UTC()
-		left, life := end.Sub(now), end.Sub(time.Unix(c.IssuedAt, 0))
-		switch {
-		case left <= 0:
+		item := expiry.Of(expiry.Credential, c.File, c.IssuedAt, c.Expires)[0]
+		end := item.Until
+		switch item.State(now) {
+		case expiry.Expired:
 			return "expired at " + end.Format(time.RFC3339), Fail, j.hintRemint()
-		case left < life/4:
-			return fmt.Sprintf("expires at %s, in %s; its lifetime is %s", end.Format(time.RFC3339), left.Round(time.Second), life), Fail, j.hintRemint()
+		case expiry.Overdue:
+			left := end.Sub(now).Round(time.Second)
+			return fmt.Sprintf("expires at %s, in %s; its lifetime is %s", end.Format(time.RFC3339), left, end.Sub(item.From)), Fail, j.hintRemint()
 		}
 		return "until " + end.Format(time.RFC3339), Pass, ""
 	})

@@ -4,16 +4,23 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 )
 
 // judgeUsers (D048) fails for a profile with listed users whose newest credential has expired, or of whom a revocation of all users has left
 // none. An overdue renewal is advice, and so is a revocation by name, which is meant to last.
 func judgeUsers(j *judging) (rows []Result) {
-	now := j.snap.Taken.Unix()
+	reached := func(state expiry.State) func(ListedUser) bool {
+		return func(u ListedUser) bool {
+			item := expiry.Item{Kind: expiry.Credential, From: time.Unix(u.IssuedAt, 0), Until: time.Unix(u.Expires, 0)}
+			return !u.Revoked && item.State(j.snap.Taken) >= state
+		}
+	}
 	sweeps := j.revocationsOfAll()
 	listed := slice.Map(j.expect.Users, func(u ListedUser) ListedUser {
 		u.Revoked = u.Revoked || sweeps[u.Profile] > 0 && u.IssuedAt <= sweeps[u.Profile] // the records may not show it yet
@@ -28,8 +35,8 @@ func judgeUsers(j *judging) (rows []Result) {
 	for _, profile := range sorted.Keys(byProfile) {
 		users := byProfile[profile]
 		revoked := slice.Filter(users, func(u ListedUser) bool { return u.Revoked })
-		expired := slice.Filter(users, func(u ListedUser) bool { return !u.Revoked && u.Expires <= now })
-		overdue := slice.Filter(users, func(u ListedUser) bool { return !u.Revoked && u.Expires-now < (u.Expires-u.IssuedAt)/4 })
+		expired := slice.Filter(users, reached(expiry.Expired))
+		overdue := slice.Filter(users, reached(expiry.Overdue))
 		some := func(these []ListedUser) string {
 			names := sorted.Set(slice.Map(these, func(u ListedUser) string { return u.Name }))
 			return fmt.Sprintf("%d of %s (%s)", len(these), textfmt.Count(len(users), "listed user"), list(names, maxPlaces))

@@ -82,14 +82,14 @@ func accountLabels(rounds []*Round[Accountz]) map[string]string {
 	return names
 }
 
-// idleStatus is Pass if the imports that are not in force concern no line of a policy, and none of its streams.
-func (j *judging) idleStatus(a *Accountz) Status {
-	account := j.served(a.Key).Name
-	ofJetStream := slices.ContainsFunc(a.IdleSubjects, func(s string) bool { return strings.HasPrefix(s, "$") })
-	if !j.knowsUses(account) || len(a.IdleSubjects) == 0 || ofJetStream {
+// importStatus is Pass if imports of an account with these subjects concern no line of a policy, and none of its streams.
+func (j *judging) importStatus(key string, subjects []string) Status {
+	account := j.served(key).Name
+	ofJetStream := slices.ContainsFunc(subjects, func(s string) bool { return strings.HasPrefix(s, "$") })
+	if !j.knowsUses(account) || len(subjects) == 0 || ofJetStream {
 		return Fail
 	}
-	idle := slice.Map(a.IdleSubjects, func(s string) subject.Pattern { return resources.ForAnyUser(subject.Lenient(s)) })
+	idle := slice.Map(subjects, func(s string) subject.Pattern { return resources.ForAnyUser(subject.Lenient(s)) })
 	stores := func(d resources.Stream) bool {
 		stated := d.Config.Patterns("subjects")
 		return len(stated) == 0 || subject.AnyOverlap(stated, idle)
@@ -125,7 +125,7 @@ func (j *judging) accountFaults(a *Accountz, m *member, names map[string]string)
 		idle = append(idle, strings.TrimSuffix(line, key)+cmp.Or(names[key], key))
 	}
 	if len(idle) > 0 {
-		add(j.idleStatus(a), "not in force: "+listed(idle), "the other account must be on this server and export the subject with the same type; "+
+		add(j.importStatus(a.Key, a.IdleSubjects), "not in force: "+listed(idle), "the other account must be on this server and export the subject with the same type; "+
 			"a private export needs a valid activation token, and one with account_token_position the importer's own key in that token")
 	}
 	if whole && a.Claims != nil && a.Claims.JetStream && !a.JetStream && m.varz.JetStream != nil {

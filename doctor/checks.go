@@ -96,6 +96,7 @@ func checks() []check {
 		{idCertificates, "certificate accepted", judgeCertificates, general | local},
 		{"D073", "subjects", judgeSubjects, 0},
 		{"D074", "use of stores", judgeStoreUses, 0},
+		{"D075", "expiry", judgeExpiries, general | local},
 	}
 }
 

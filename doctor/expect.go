@@ -12,7 +12,7 @@ import (
 // Floors are the minimum that every server must offer. A zero field disables its check, so take them from [FloorsOf].
 type Floors struct {
 	Version     string // lowest version, such as "2.12"
-	Hardened    string // a server below this version passes with a hint
+	Hardened    string // a server below this version, or with known security holes, passes with a hint
 	ControlLine int    // bytes needed for the largest CONNECT line, plus a margin
 	Payload     int    // bytes
 	Sync        bool   // every message reaches the disk before it is acknowledged

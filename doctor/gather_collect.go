@@ -66,18 +66,26 @@ func newGathering(nc *nats.Conn, me whoami.Login, o Options) *gathering {
 		User:       Round[User]{Subject: SubjectUserInfo, Answers: []Answer[User]{}},
 		Identities: []Identity{},
 		Accounts:   []AccountView{},
+		Presented:  presented(&nc.Opts),
 	}
 	for _, a := range o.Accounts {
 		g.snap.Accounts = append(g.snap.Accounts, newAccountView(a))
 	}
-	for i, a := range g.snap.Accounts {
-		g.follow[a.Connz[0]] = func() {
-			for _, next := range g.snap.Accounts[i].more() {
-				g.send(next)
-			}
-		}
+	for i := range g.snap.Accounts {
+		a := &g.snap.Accounts[i]
+		g.followPage(a, a.Connz[0])
 	}
 	return g
+}
+
+// followPage arranges that each answer for a page of connections leads to the requests that are still needed.
+func (g *gathering) followPage(a *AccountView, page *Round[Connz]) {
+	g.follow[page] = func() {
+		for _, next := range a.more(page) {
+			g.followPage(a, next)
+			g.send(next)
+		}
+	}
 }
 
 // run subscribes, sends the requests and collects the answers. It returns the error of the connection or ctx, or errIdle if nothing arrives

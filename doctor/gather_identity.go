@@ -13,8 +13,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
@@ -30,6 +33,7 @@ type Identity struct {
 
 	NotBefore time.Time `json:"not_before,omitzero"` // the start of that certificate's life
 	Rejected  bool      `json:"rejected,omitempty"`  // the certificate at one of the connection's addresses has failed the verification
+	Authority Expiry    `json:"authority,omitzero"`  // the first to expire among the authorities that vouch for that certificate
 }
 
 // maxAddresses limits the number of dials, because a forged answer can list any number of addresses.
@@ -91,7 +95,7 @@ func (g *gathering) way() greeting.Way {
 func (g *gathering) connected() Identity {
 	id := Identity{Of: g.snap.Connected.ID, Address: g.nc.ConnectedAddr(), Found: g.snap.Connected}
 	if state, err := g.nc.TLSConnectionState(); err == nil && len(state.PeerCertificates) > 0 {
-		id.presents(state.PeerCertificates[0])
+		id.presents(state)
 	}
 	return id
 }
@@ -144,13 +148,38 @@ func (id *Identity) connect(ctx context.Context, way greeting.Way, server string
 			return err
 		}
 	}
-	id.presents(secure.ConnectionState().PeerCertificates[0])
+	id.presents(secure.ConnectionState())
 	return nil
 }
 
-func (id *Identity) presents(c *x509.Certificate) {
-	id.NotBefore = c.NotBefore.UTC()
-	id.NotAfter = c.NotAfter.UTC()
+// presents records the server's certificate. Of several verified chains, clients can use the one that lasts longest.
+func (id *Identity) presents(state tls.ConnectionState) {
+	id.NotBefore = state.PeerCertificates[0].NotBefore.UTC()
+	id.NotAfter = state.PeerCertificates[0].NotAfter.UTC()
+	for _, chain := range state.VerifiedChains {
+		authorities := expiries(expiry.OfCertificates(chain[1:]...))
+		if len(authorities) > 0 && authorities[0].Until.After(id.Authority.Until) {
+			id.Authority = authorities[0]
+		}
+	}
+}
+
+// presented returns the expiries of a connection's client certificate and its chain.
+func presented(o *nats.Options) []Expiry {
+	var own []tls.Certificate
+	if o.TLSConfig != nil {
+		own = o.TLSConfig.Certificates
+	}
+	if o.TLSCertCB != nil {
+		c, _ := o.TLSCertCB() // it has just served for the connection
+		own = []tls.Certificate{c}
+	}
+	var all expiry.List
+	for _, c := range own {
+		chain, _ := x509.ParseCertificates(slices.Concat(c.Certificate...)) // likewise
+		all = append(all, expiry.OfCertificates(chain...)...)
+	}
+	return expiries(all)
 }
 
 func sortIdentities(ids []Identity) {

@@ -228,6 +228,7 @@ func (c *accountCase) verdict(id string, a *Accountz, faults []string, hint stri
 // users returns the account's connections on one server. If the list may be incomplete, why and hint explain that.
 func (c *accountCase) users(id string) (out []Connection, why, hint string) {
 	total := 0
+	listed := map[uint64]bool{} // pages overlap
 	for _, p := range c.Connz {
 		page, _ := p.good(id)
 		if page == nil {
@@ -241,10 +242,15 @@ func (c *accountCase) users(id string) (out []Connection, why, hint string) {
 			return out, why, hint
 		}
 		total = max(total, page.Total)
-		out = append(out, page.Connections...)
+		for _, one := range page.Connections {
+			if !listed[one.ID] {
+				out = append(out, one)
+			}
+			listed[one.ID] = true
+		}
 	}
-	if bound := pageSize * len(c.Connz); total > bound { // too many connections, or new ones arrived while paging
-		return out, fmt.Sprintf("only %d of %d connections were checked", bound, total), "run again, or list them with nats server report connections"
+	if !c.listsAll(id, total) { // too many connections, or too many have closed meanwhile
+		return out, fmt.Sprintf("only %d of %d connections were checked", len(out), total), "run again, or list them with nats server report connections"
 	}
 	return out, "", ""
 }

@@ -28,6 +28,8 @@ type Snapshot struct {
 	Accounts    []AccountView   `json:"accounts"`         // in the order of Options.Accounts
 	Health      *Health         `json:"health,omitempty"` // nil without Options.Health
 	Spared      []string        `json:"spared,omitempty"` // servers that were not asked for an answer that might have cut their leaf node connection
+
+	Presented []Expiry `json:"presented,omitempty"` // of the client certificate that the doctor has, and its chain
 }
 
 // Write writes the snapshot as indented JSON; the same snapshot gives the same bytes.

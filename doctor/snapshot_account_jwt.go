@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 )
 
 // Claims summarizes an account JWT. It keeps the token's digest, not the token.
@@ -30,6 +32,9 @@ type Claims struct {
 	JetStream   bool              `json:"jetstream"`
 	Publish     Reach             `json:"default_publish"` // how broad the default publish permissions are
 	Subscribe   Reach             `json:"default_subscribe"`
+
+	Expiries  []Expiry            `json:"expiries,omitempty"`  // of the account and its activation tokens, the earliest first
+	Activated map[string][]string `json:"activated,omitempty"` // by the name of such an activation, the import's subjects in both accounts
 }
 
 // Signer is a signing key of an account.
@@ -87,6 +92,8 @@ func claimsIn(token string, c *jwt.AccountClaims) Claims {
 			labeled("tags", strings.Join(slices.DeleteFunc(slices.Clone(c.Tags), isBookkeeping), ",")), labeled("cluster traffic", string(c.ClusterTraffic)))),
 	}
 	maps.Copy(out.Revocations, c.Revocations)
+	out.Expiries = expiries(expiry.OfAccount(c))
+	out.Activated = activated(c, out.Expiries)
 	for _, key := range slices.Sorted(maps.Keys(c.SigningKeys)) {
 		s := Signer{Key: key, Publish: ReachUnset, Subscribe: ReachUnset}
 		if scope, ok := c.SigningKeys.GetScope(key); ok && scope != nil {
@@ -99,6 +106,25 @@ func claimsIn(token string, c *jwt.AccountClaims) Claims {
 		out.Signers = append(out.Signers, s)
 	}
 	return out
+}
+
+func activated(c *jwt.AccountClaims, ends []Expiry) map[string][]string {
+	subjects := map[string][]string{}
+	for _, e := range ends {
+		if e.Kind == expiry.Activation {
+			subjects[e.Name] = nil
+		}
+	}
+	if len(subjects) == 0 {
+		return nil
+	}
+	for _, in := range c.Imports {
+		name := string(in.Subject)
+		if known, expires := subjects[name]; expires {
+			subjects[name] = sortedSet(append(known, nonEmpty(name, string(in.LocalSubject), in.GetTo())...))
+		}
+	}
+	return subjects
 }
 
 // digest is the sha256 of a token, without the space around it.

@@ -8,13 +8,13 @@ import (
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// Paging limits for CONNZ. A page carries whole JWTs, and an account may have any number of users.
-const (
-	pageSize = 64
-	maxPages = 64
-)
+// maxPages limits the requests for one account, which may have any number of users.
+const maxPages = 80
 
 // Connz is a page of the connections of an account to one server.
 type Connz struct {
@@ -79,29 +79,66 @@ func wide(entry string) bool {
 }
 
 // connzRequest returns the request for one page. It asks for the users' JWTs, the only source of their issue times and permissions.
-func connzRequest(account string, page int) string {
-	return fmt.Sprintf(`{"acc":%q,"auth":true,"limit":%d,"offset":%d}`, account, pageSize, page*pageSize)
+func connzRequest(account string, offset int) string {
+	return fmt.Sprintf(`{"acc":%q,"auth":true,"limit":%d,"offset":%d}`, account, census.PageSize, offset)
+}
+
+func offsetOf(page *Round[Connz]) int {
+	var request struct{ Offset int }
+	_ = json.Unmarshal([]byte(page.Request), &request) // a damaged one counts as the first page
+	return request.Offset
 }
 
 // page adds the request for one more page of connections.
-func (a *AccountView) page() *Round[Connz] {
+func (a *AccountView) page(offset int) *Round[Connz] {
 	r := newRound[Connz]("CONNZ")
-	r.Request = connzRequest(a.Key, len(a.Connz))
+	r.Request = connzRequest(a.Key, offset)
 	a.Connz = append(a.Connz, &r)
 	return &r
 }
 
-// more returns the requests for the remaining pages, up to maxPages, after an answer for the first page.
-func (a *AccountView) more() []round {
-	last := a.Connz[0].Answers[len(a.Connz[0].Answers)-1]
+// cursor goes through a server's pages. waiting is true if one of them has no usable answer.
+func (a *AccountView) cursor(id string) (c *census.Cursor, waiting bool) {
+	c = &census.Cursor{Size: census.PageSize}
+	for _, r := range a.Connz {
+		page, _ := r.good(id)
+		if page == nil {
+			return c, true
+		}
+		c.Add(offsetOf(r), slice.Map(page.Connections, func(one Connection) uint64 { return one.ID }))
+	}
+	return c, false
+}
+
+// more returns further requests, up to maxPages, after an answer for one of the pages. The first page tells how many follow, so those are
+// requested at once. If they leave a gap, because connections have closed meanwhile, the missing pages follow one by one.
+func (a *AccountView) more(answered *Round[Connz]) (out []*Round[Connz]) {
+	last := answered.Answers[len(answered.Answers)-1]
 	if last.Data == nil {
 		return nil
 	}
-	var out []round
-	for need := (last.Data.Total + pageSize - 1) / pageSize; len(a.Connz) < min(need, maxPages); {
-		out = append(out, a.page())
+	c, waiting := a.cursor(last.Server.ID)
+	if answered == a.Connz[0] && len(last.Data.Connections) >= c.Size {
+		furthest := slices.Max(slice.Map(a.Connz, offsetOf))
+		for ; furthest+c.Size <= last.Data.Total && len(a.Connz) < maxPages; furthest += c.Stride() {
+			out = append(out, a.page(furthest+c.Stride()))
+		}
+	}
+	hasGap := !waiting && !c.Done()
+	if out == nil && hasGap && len(a.Connz) < maxPages {
+		out = append(out, a.page(c.Next()))
 	}
 	return out
+}
+
+// listsAll reports whether a server's pages have all its connections. In a snapshot of 1.1.0 or earlier they do not overlap, and so can
+// only be counted.
+func (a *AccountView) listsAll(id string, total int) bool {
+	if len(a.Connz) < 2 || offsetOf(a.Connz[1]) == census.PageSize {
+		return total <= census.PageSize*len(a.Connz)
+	}
+	c, _ := a.cursor(id)
+	return c.Done()
 }
 
 func (z *Connz) decode(s Server, data []byte) string {

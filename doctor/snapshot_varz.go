@@ -8,7 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 )
 
 // Varz is the part of a VARZ answer that checks read. Sizes are in bytes.
@@ -51,6 +54,8 @@ type Varz struct {
 
 	PingInterval time.Duration `json:"ping_interval_ns,omitempty"` // 0 in older snapshots
 	PingMax      int           `json:"ping_max,omitempty"`
+
+	Expiries []Expiry `json:"expiries,omitempty"` // of the trusted operators, the earliest first
 }
 
 // Remote is a cluster that a gateway is configured to connect to.
@@ -121,34 +126,32 @@ func (v *Varz) connectLine() (bytes int, setting string) {
 
 // varzData is a VARZ answer as the server encodes it.
 type varzData struct {
-	ID             string          `json:"server_id"`
-	Version        string          `json:"version"`
-	Host           string          `json:"host"`
-	Port           int             `json:"port"`
-	ConnectURLs    []string        `json:"connect_urls"`
-	MaxControlLine int             `json:"max_control_line"`
-	MaxConnectLine int             `json:"max_connect_line"`
-	MaxPayload     int             `json:"max_payload"`
-	Connections    int             `json:"connections"`
-	MaxConnections int             `json:"max_connections"`
-	Tags           []string        `json:"tags"`
-	MaxSubs        int             `json:"max_subscriptions"`
-	SlowConsumers  int64           `json:"slow_consumers"`
-	PingInterval   time.Duration   `json:"ping_interval"`
-	PingMax        int             `json:"ping_max"`
-	AuthTimeout    float64         `json:"auth_timeout"`
-	Now            time.Time       `json:"now"`
-	Start          time.Time       `json:"start"`
-	Loaded         time.Time       `json:"config_load_time"`
-	Leafs          int             `json:"leafnodes"`
-	Digest         string          `json:"config_digest"`
-	SystemAccount  string          `json:"system_account"`
-	FeatureFlags   map[string]bool `json:"feature_flags"`
-	Operators      []struct {
-		Subject string `json:"sub"`
-	} `json:"trusted_operators_claim"`
-	TLS     time.Time `json:"tls_cert_not_after"`
-	Cluster struct {
+	ID             string           `json:"server_id"`
+	Version        string           `json:"version"`
+	Host           string           `json:"host"`
+	Port           int              `json:"port"`
+	ConnectURLs    []string         `json:"connect_urls"`
+	MaxControlLine int              `json:"max_control_line"`
+	MaxConnectLine int              `json:"max_connect_line"`
+	MaxPayload     int              `json:"max_payload"`
+	Connections    int              `json:"connections"`
+	MaxConnections int              `json:"max_connections"`
+	Tags           []string         `json:"tags"`
+	MaxSubs        int              `json:"max_subscriptions"`
+	SlowConsumers  int64            `json:"slow_consumers"`
+	PingInterval   time.Duration    `json:"ping_interval"`
+	PingMax        int              `json:"ping_max"`
+	AuthTimeout    float64          `json:"auth_timeout"`
+	Now            time.Time        `json:"now"`
+	Start          time.Time        `json:"start"`
+	Loaded         time.Time        `json:"config_load_time"`
+	Leafs          int              `json:"leafnodes"`
+	Digest         string           `json:"config_digest"`
+	SystemAccount  string           `json:"system_account"`
+	FeatureFlags   map[string]bool  `json:"feature_flags"`
+	Operators      []jwt.ClaimsData `json:"trusted_operators_claim"`
+	TLS            time.Time        `json:"tls_cert_not_after"`
+	Cluster        struct {
 		Port int       `json:"cluster_port"`
 		Host string    `json:"addr"`
 		URLs []string  `json:"urls"`
@@ -247,9 +250,12 @@ func (v *Varz) decode(s Server, data []byte) string {
 	}
 	slices.SortFunc(v.GatewayURLs, func(a, b Remote) int { return cmp.Compare(a.Name, b.Name) })
 	var operators, leafs []string
+	var ends expiry.List
 	for _, o := range d.Operators {
 		operators = append(operators, o.Subject)
+		ends = append(ends, expiry.OfOperator(&jwt.OperatorClaims{ClaimsData: o})...)
 	}
+	v.Expiries = expiries(ends)
 	for _, r := range d.Leaf.Remotes {
 		leafs = append(leafs, r.Account)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
@@ -42,22 +43,13 @@ func (c Conn) Tag(name string) string { return slice.After(c.Tags, name+":") }
 
 func (c Conn) id() connID { return connID{c.ServerID, c.CID} }
 
-// connInfo is an entry of CONNZ.
-type connInfo struct {
-	CID                 uint64
-	Kind, IP, Name, JWT string
-	Start               time.Time
-	User                string `json:"authorized_user"`
-	Tags                []string
-	Subs                []string `json:"subscriptions_list"`
-}
-
 // query is a request for CONNZ.
 type query struct {
-	User  string `json:"user"`
-	Auth  bool   `json:"auth"` // include users and tags; costly, because the server verifies each JWT again
-	Subs  bool   `json:"subscriptions"`
-	Limit int    `json:"limit"`
+	User   string `json:"user"`
+	Auth   bool   `json:"auth"` // include users and tags; costly, because the server verifies each JWT again
+	Subs   bool   `json:"subscriptions"`
+	Limit  int    `json:"limit"`
+	Offset int    `json:"offset"`
 }
 
 // scan is a complete listing of all users' connections.
@@ -78,8 +70,7 @@ func (s *scan) answers(wanted scan) bool {
 	return slices.Equal(s.accounts, wanted.accounts) && !slices.ContainsFunc(wanted.servers, unasked)
 }
 
-// connections lists the connections of some accounts on the given servers, for one user name or for all. It requests a single
-// page: paging by offset skips connections when others close in between.
+// connections lists the connections of some accounts on the given servers, for one user name or for all.
 func (e *Evictor) connections(ctx context.Context, servers []server, accounts []string, ask query) (conns []Conn, failure error) {
 	if len(servers) == 0 {
 		return nil, fmt.Errorf("%w: no server answered", ErrIncomplete)
@@ -103,26 +94,45 @@ func (e *Evictor) connections(ctx context.Context, servers []server, accounts []
 			}
 		}()
 	}
-	ask.Limit = math.MaxInt32
-	body, err := json.Marshal(ask)
-	if err != nil {
-		return nil, err
-	}
 	for _, account := range accounts {
-		got, err := e.gather(ctx, "$SYS.REQ.ACCOUNT."+account+".CONNZ", body, allOf(servers))
+		listed, err := e.list(ctx, servers, account, ask)
+		conns = append(conns, listed...)
 		failure = cmp.Or(failure, err)
-		for _, s := range servers {
-			if r := got[s.ID]; r != nil && !e.lacksAccount(r, got) {
-				page, err := r.page(account, ask.User != "", e.config.Servers != nil)
-				conns, failure = append(conns, page...), cmp.Or(failure, err)
-			}
-		}
 	}
 	return conns, failure
 }
 
+// pageSize fits all connections on one page. A server verifies every JWT again for each page, which would delay an eviction.
+const pageSize = math.MaxInt32
+
+// list returns the connections of one account.
+func (e *Evictor) list(ctx context.Context, servers []server, account string, ask query) (conns []Conn, err error) {
+	ask.Limit = pageSize
+	listed, err := census.ReadPages(pageSize, func(offset int, _ []string) (map[string][]census.Connection, error) {
+		ask.Offset = offset
+		body, _ := json.Marshal(ask) // it has only texts, numbers and booleans
+		got, failure := e.gather(ctx, "$SYS.REQ.ACCOUNT."+account+".CONNZ", body, allOf(servers))
+		pages := map[string][]census.Connection{}
+		for _, s := range servers {
+			if r := got[s.ID]; r != nil && !e.lacksAccount(r, got) {
+				page, err := r.page(account, ask.User != "", e.config.Servers != nil)
+				pages[s.ID] = page
+				failure = cmp.Or(failure, err)
+			}
+		}
+		return pages, failure
+	})
+	byServer := slice.Group(listed, func(c census.Connection) string { return c.Server })
+	for _, s := range servers {
+		for _, c := range byServer[s.ID] {
+			conns = append(conns, s.conn(account, c))
+		}
+	}
+	return conns, err
+}
+
 // page parses a CONNZ reply. The total of a filtered page is not checked, because older servers count connections before filtering.
-func (r *reply) page(account string, filtered, withLeaves bool) (conns []Conn, err error) {
+func (r *reply) page(account string, filtered, withLeaves bool) (conns []census.Connection, err error) {
 	s, data := r.Server, r.Data
 	switch {
 	case data.ServerID == "":
@@ -132,22 +142,27 @@ func (r *reply) page(account string, filtered, withLeaves bool) (conns []Conn, e
 	case data.Total == nil || data.Connections == nil || !filtered && *data.Total != len(data.Connections):
 		err = fmt.Errorf("%w: server %s did not list all its connections", ErrIncomplete, s.Name)
 	}
-	showsTags := serverfacts.ShowsCalloutTags.HoldsOn(s.Version)
-	for _, info := range data.Connections {
+	for _, c := range data.Connections {
 		switch {
-		case info.Kind == "Leafnode" && !withLeaves:
+		case c.Kind == census.LeafNode && !withLeaves:
 			err = fmt.Errorf("%w: server %s has a leaf node in account %s", ErrTopology, s.Name, account)
-		case info.CID == 0:
+		case c.CID == 0:
 			err = fmt.Errorf("%w: server %s listed a connection without an ID", ErrIncomplete, s.Name)
 		default:
-			c := Conn{ServerID: s.ID, ServerName: s.Name, CID: info.CID, Account: account, IP: info.IP, Start: info.Start,
-				Name: info.Name, User: info.User, UserKey: userKey(info.JWT), Tags: info.Tags, Subscriptions: info.Subs}
-			c.Leaf = info.Kind == "Leafnode"
-			c.TagsUnknown = !showsTags && c.UserKey == ""
+			c.Server = s.ID
+			c.Release = s.Version
 			conns = append(conns, c)
 		}
 	}
 	return conns, err
+}
+
+func (s server) conn(account string, info census.Connection) Conn {
+	c := Conn{ServerID: s.ID, ServerName: s.Name, CID: info.CID, Account: account, IP: info.IP, Start: info.Start,
+		Name: info.Client, User: info.User, UserKey: userKey(info.JWT), Tags: info.Tags, Subscriptions: info.Subjects}
+	c.Leaf = info.Kind == census.LeafNode
+	c.TagsUnknown = !serverfacts.ShowsCalloutTags.HoldsOn(info.Release) && c.UserKey == ""
+	return c
 }
 
 // userKey reads the subject of a JWT that the server has verified.

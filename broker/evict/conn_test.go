@@ -3,6 +3,9 @@ package evict
 import (
 	"strings"
 	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 func TestPages(t *testing.T) {
@@ -33,7 +36,9 @@ func TestPages(t *testing.T) {
 		got := replies{"N0": {}}
 		err := got.add([]byte(strings.NewReplacer(tt.edits...).Replace(good)))
 		if err == nil {
-			_, err = target{principal: alice}.filter(got["N1"].page("A", false, false))
+			page, unread := got["N1"].page("A", false, false)
+			conns := slice.Map(page, func(c census.Connection) Conn { return got["N1"].Server.conn("A", c) })
+			_, err = target{principal: alice}.filter(conns, unread)
 		}
 		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%q: got %v, want %q", tt.edits, err, tt.want)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
@@ -27,7 +28,7 @@ type reply struct {
 		Disabled    bool
 		Meta        *metaGroup `json:"meta_cluster"`
 		Total       *int
-		Connections []connInfo
+		Connections []census.Connection
 	}
 	Statsz *struct{ Routes, Gateways []struct{ Name string } }
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -19,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/tool/guards"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -30,12 +32,13 @@ type AuditCmd struct {
 	Verbose  bool     `short:"v" help:"Print every finding in full, with its permission, an example subject and its location, and the notes."`
 	Space    string   `help:"Space whose contract to use. Default: the directory's only one." placeholder:"NAME"`
 	// ControlLine has no default from the contract, because the audited credentials may be for servers with other limits.
-	ControlLine int      `help:"Check that each JWT's CONNECT fits this max_control_line, in bytes. Default: that of the configurations among the paths." placeholder:"N"`
-	FailOn      string   `enum:"error,warning,note" default:"error" help:"Exit 3 on findings of this severity and above: error, warning or note." placeholder:"SEVERITY"`
-	Known       string   `name:"baseline" xor:"baseline" help:"File of known findings. They are listed separately and do not fail the audit." placeholder:"FILE"`
-	Write       string   `name:"write-baseline" xor:"baseline" help:"Write the failing findings to FILE as a baseline, and treat them as known." placeholder:"FILE"`
-	Admins      []string `name:"admin" sep:"none" help:"Accept whatever this user may do, because it is an administrator. Repeat it for each." placeholder:"[ACCOUNT/]USER"`
-	List        bool     `help:"Only list the checks."`
+	ControlLine   int      `help:"Check that each JWT's CONNECT fits this max_control_line, in bytes. Default: that of the configurations among the paths." placeholder:"N"`
+	ServerVersion string   `help:"Version of all your servers, such as 2.15.4. Default: those of --server, or else the worst supported one for each check." placeholder:"VERSION"`
+	FailOn        string   `enum:"error,warning,note" default:"error" help:"Exit 3 on findings of this severity and above: error, warning or note." placeholder:"SEVERITY"`
+	Known         string   `name:"baseline" xor:"baseline" help:"File of known findings. They are listed separately and do not fail the audit." placeholder:"FILE"`
+	Write         string   `name:"write-baseline" xor:"baseline" help:"Write the failing findings to FILE as a baseline, and treat them as known." placeholder:"FILE"`
+	Admins        []string `name:"admin" sep:"none" help:"Accept whatever this user may do, because it is an administrator. Repeat it for each." placeholder:"[ACCOUNT/]USER"`
+	List          bool     `help:"Only list the checks."`
 	flags.DirFlag
 	flags.ContractFlags
 	flags.SurveyFlags
@@ -57,6 +60,11 @@ func (c *AuditCmd) Run(a *app.App) error {
 func (c *AuditCmd) run(a *app.App) error {
 	if c.ControlLine < 0 {
 		return exit.Usage(fmt.Errorf("--control-line must be a number of bytes, not %d", c.ControlLine), "")
+	}
+	c.ServerVersion = strings.TrimPrefix(c.ServerVersion, "v")
+	if a.Given["server-version"] && !serverfacts.IsVersion(c.ServerVersion) {
+		return exit.Usage(fmt.Errorf("--server-version must be a version such as %s, not %q", serverfacts.Newest(), c.ServerVersion),
+			"nats-server --version prints it")
 	}
 	if c.TestRules && !a.Given["base"] { // --base runs the tests too
 		return c.test(a)
@@ -99,6 +107,7 @@ func (c *AuditCmd) run(a *app.App) error {
 		a.Warn(itself.Warnings)
 	}
 	cfg.ControlLine = c.ControlLine
+	cfg.ServerVersion = c.ServerVersion
 	cfg.AllTopologies = c.Topology == ""
 	cfg.AllEnvironments = all && input.Env != ""
 	cfg.NoDeputies = c.Output != "json" && !c.Deputies && !c.Verbose

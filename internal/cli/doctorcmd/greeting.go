@@ -53,7 +53,7 @@ func (c *DoctorCmd) greetMesh(a *app.App) error {
 		return err
 	}
 	snapshot := greeted(a, info, "the mesh stores no system credential that may ask")
-	snapshot.Health.Greeting.ConnectLine = configured.ConnectLine
+	snapshot.Health.Greeting.ConnectLine = configured.ConnectLimit(info.Version)
 	report, err := dc.Judge(snapshot, doctorinput.Applied{})
 	if err != nil {
 		return err

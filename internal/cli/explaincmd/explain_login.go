@@ -69,7 +69,7 @@ func (c *ExplainCmd) asked(a *app.App, call calls.Call) (*explain.User, *evidenc
 	switch {
 	case server.Failure != nil:
 	case own:
-		u.Heard(server.Refusal, server.Me.May, server.Unreported)
+		u.Heard(server)
 	case !server.System() && a.Ctx.Err() == nil:
 		server.Close()
 		return nil, nil, exit.Failed(fmt.Errorf("the server has not admitted this login as %s or as a user of the system account", c.User),

@@ -17,7 +17,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
 )
@@ -100,6 +102,7 @@ func addRecorded(s *input.Input, dir, name string) error {
 	if err != nil {
 		return err
 	}
+	s.Operator = expiry.OfOperator(keydir.OperatorOf(d))
 	roster, err := d.Roster(name)
 	if err != nil {
 		return err

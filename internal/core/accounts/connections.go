@@ -23,6 +23,7 @@ type LiveUser struct {
 	IssuedAt, Expires int64 // Unix seconds; 0: not known, or none
 
 	Subscriptions []subject.Entry // only from [Link.Subscribers]
+	Release       string          // the version of its server
 }
 
 // LiveUsers returns an account's connected users, once for each connection.
@@ -62,6 +63,7 @@ func usersOf(all []census.Connection) (out []LiveUser) {
 			user = LiveUser{User: u.Subject, Issuer: u.Issuer, Name: u.Name, Tags: u.Tags, IssuedAt: u.IssuedAt, Expires: u.Expires}
 		}
 		user.Client = c.Client
+		user.Release = c.Release
 		user.Subscriptions = c.Entries()
 		out = append(out, user)
 	}

@@ -30,6 +30,7 @@ type Link struct {
 	caches   map[string]bool     // whether a server has a cache resolver, by id, as far as its answers have shown that
 	signers  map[string][]string // of the JWTs that were last read, by account
 	patience time.Duration       // see [Link.wait]
+	dated    time.Time           // the latest iat that was pushed to servers which refuse an older JWT
 	listener *nats.Conn
 	pushes   chan *nats.Msg
 }
@@ -40,12 +41,19 @@ type Resolver interface {
 	PushAccount(ctx context.Context, accountJWT string) error
 }
 
-// Close closes the connections.
+// longestLead is how far ahead quick changes can plausibly have dated a JWT. A later date comes from another clock.
+const longestLead = 10 * time.Second
+
+// Close closes the connections. Each change of an account is dated a second after the last, so a quick one is dated ahead. Close waits for
+// that date if the servers refuse older JWTs, because they would refuse the next push of a program such as nsc until then.
 func (l *Link) Close() {
 	for _, nc := range []*nats.Conn{l.Pusher, l.Doctor, l.listener} {
 		if nc != nil {
 			nc.Close()
 		}
+	}
+	if lead := time.Until(l.dated); lead <= longestLead {
+		time.Sleep(lead)
 	}
 }
 

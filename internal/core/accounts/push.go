@@ -17,7 +17,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 const (
@@ -117,7 +120,23 @@ func (l *Link) send(ctx context.Context, account, token string) error {
 	if err != nil {
 		return fmt.Errorf("push account %s: %w", account, err)
 	}
+	l.noteDate(token)
 	return nil
+}
+
+// noteDate records the date of a pushed JWT for [Link.Close].
+func (l *Link) noteDate(token string) {
+	versions := []string{l.Pusher.ConnectedServerVersion()}
+	if l.Census != nil {
+		versions = slice.Map(l.Census.Members(), func(s *census.Server) string { return s.Version })
+	}
+	var claims jwt.ClaimsData
+	if serverfacts.AcceptsOlderAccount.HoldsOnAll(versions) || keydir.Payload(token, &claims) != nil {
+		return
+	}
+	if issued := time.Unix(claims.IssuedAt, 0); issued.After(l.dated) {
+		l.dated = issued
+	}
 }
 
 func (l *Link) store(ctx context.Context, account, token string) error {

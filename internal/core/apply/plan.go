@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 )
 
 // Schema names the JSON form of a plan.
@@ -132,6 +133,9 @@ type Credential struct {
 	File    string `json:"file"`
 	Inbox   string `json:"inbox"`   // the inbox prefix that the client must set
 	Expires int64  `json:"expires"` // Unix seconds
+
+	// Above is the first expiry of its account and its operator, or zero.
+	Above expiry.Item `json:"-"`
 
 	// Password is a new password, which is shown once on a terminal.
 	Password string `json:"-"`

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -59,7 +60,7 @@ func (p *Plan) LinesSince(earlier []Item) (out []string) {
 	return out
 }
 
-// Files returns lines that say how many credentials were written into dir and when the first one expires. It returns none if none were.
+// Files returns lines that say how many credentials were written into dir and when the first one stops working. It returns none if none were.
 func (p *Plan) Files(dir string) []string {
 	if len(p.Written) == 0 {
 		return nil
@@ -68,8 +69,17 @@ func (p *Plan) Files(dir string) []string {
 		return cmp.Compare(cmp.Or(a.Expires, math.MaxInt64), cmp.Or(b.Expires, math.MaxInt64))
 	})
 	line := textfmt.Count(len(p.Written), "credential") + " in " + dir
-	if first.Expires != 0 {
-		line += ", valid at least until " + time.Unix(first.Expires, 0).UTC().Format(time.RFC3339)
+	ends := expiry.Of(expiry.Credential, first.User, 0, first.Expires)
+	for _, c := range p.Written {
+		if c.Above.Kind != "" {
+			ends = append(ends, c.Above)
+		}
+	}
+	if end, found := ends.EndOfLogins(); found {
+		line += ", valid at least until " + end.Until.Format(time.RFC3339)
+		if end.Kind != expiry.Credential {
+			line += ", when " + end.String() + " expires"
+		}
 	}
 	if first.Inbox == subject.Inbox {
 		at := slices.IndexFunc(p.Written, func(c Credential) bool { return c.Inbox != subject.Inbox })

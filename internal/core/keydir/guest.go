@@ -50,6 +50,9 @@ func (d *Dir) FormerGuestKey() string { return d.guest.FormerKey }
 // OperatorJWT is the JWT of the operator.
 func (d *Dir) OperatorJWT() string { return d.loaded[0] }
 
+// OperatorOf returns the claims of the directory's operator. Callers must not modify them.
+func OperatorOf(d *Dir) *jwt.OperatorClaims { return d.operator }
+
 // OperatorName is the name in the operator's JWT.
 func (d *Dir) OperatorName() string { return d.operator.Name }
 

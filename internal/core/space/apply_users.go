@@ -145,7 +145,8 @@ func (s *Space) userSigners() func(jwtplan.SignerID) (*jwtplan.Signer, error) {
 		}
 		defer key.Wipe()
 		issuer, err := credential.IssuerFrom(key, acc.Public)
-		return &jwtplan.Signer{Issuer: issuer, Revoked: acc.Claims.Revocations}, err
+		end := jwtplan.EndOfLogins(s.servers.set.Links(), keydir.OperatorOf(s.dir), acc.Claims)
+		return &jwtplan.Signer{Issuer: issuer, Revoked: acc.Claims.Revocations, End: end}, err
 	}
 }
 

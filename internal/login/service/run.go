@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -61,7 +62,8 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 	s.log.Info("ready", append([]any{"url", connect.Redacted(conn.ConnectedUrl()), "space", s.config.Keys.Space}, attrs...)...)
 	select {
 	case <-closed:
-		return explained(servers, errors.Join(nats.ErrConnectionClosed, conn.LastError()))
+		return exit.Failed(fmt.Errorf("%s: %w", connect.Redacted(servers), lasting.Closed(conn)),
+			"the server's log says why; start the service again, as a supervisor does")
 	case <-ctx.Done():
 	}
 	stopTending()

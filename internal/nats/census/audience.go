@@ -1,11 +1,9 @@
 package census
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"strings"
 	"time"
 
@@ -13,7 +11,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
@@ -100,103 +97,4 @@ func (a Audience) Silent(answers map[string]Answer) error {
 		return nil
 	}
 	return fmt.Errorf("server %s did not answer", strings.Join(sorted.Set(names), ", "))
-}
-
-// Connection is a client or leaf node as a server lists it.
-type Connection struct {
-	Server, Cluster string `json:"-"` // the id and the cluster of its server
-
-	CID           uint64
-	Kind          string
-	Start         time.Time
-	Age           time.Duration `json:"-"`             // by the server's clock
-	Active        time.Time     `json:"last_activity"` // when it last sent or got a message
-	Idle          time.Duration `json:"-"`             // since then
-	Sent          int64         `json:"in_msgs"`       // messages that it has published
-	JWT           string        // "" for a bearer token, and after an auth callout
-	Account       string        // "" for the global account
-	Issuer        string        `json:"issuer_key"`
-	User          string        `json:"authorized_user"`
-	Name          string        `json:"name_tag"`
-	Client        string        `json:"name"` // for a leaf node, the name of its server
-	IP            string
-	Tags          []string
-	Subscribed    int      `json:"subscriptions"`
-	Subjects      []string `json:"subscriptions_list"`
-	Subscriptions []struct {
-		Subject string
-		Queue   string `json:"qgroup"`
-	} `json:"subscriptions_list_detail"`
-}
-
-// Entries returns the Subscriptions.
-func (c Connection) Entries() (all []subject.Entry) {
-	for _, s := range c.Subscriptions {
-		all = append(all, subject.Entry{Pattern: subject.Pattern(s.Subject), Queue: s.Queue})
-	}
-	return all
-}
-
-// LeafNode is the [Connection.Kind] of either end of a leaf node connection.
-const LeafNode = "Leafnode"
-
-// The subjects of [Audience.Connections].
-const (
-	AllConnections = sysapi.Ping + connz           // for a system user
-	OwnConnections = "$SYS.REQ.ACCOUNT.PING.CONNZ" // for any user, about its account
-)
-
-const (
-	pageSize = 64 // connections in one answer: each carries its whole JWT
-	overlap  = 8  // so that none is skipped if earlier ones close between two pages
-)
-
-// Connections lists the connections that the options of CONNZ select, page by page. With an error, it returns those that it has.
-func (a Audience) Connections(ctx context.Context, subject string, options map[string]any) (all []Connection, err error) {
-	options = maps.Clone(options)
-	options["limit"] = pageSize
-	last := map[string]uint64{} // by server; pages are sorted by CID
-	for offset, more := 0, true; more && err == nil; offset += pageSize - overlap {
-		options["offset"] = offset
-		answers, failed := a.Ask(ctx, subject, options)
-		err = cmp.Or(failed, a.Silent(answers))
-		a.Servers = map[string]string{}
-		for _, answer := range sorted.Values(answers) {
-			page, total, unread := answer.connections()
-			err = cmp.Or(err, unread)
-			for _, c := range page {
-				if c.CID > last[c.Server] {
-					all = append(all, c)
-					last[c.Server] = c.CID
-				}
-			}
-			if len(page) > 0 && offset+len(page) < total {
-				a.Servers[answer.Server.ID] = answer.Server.Name
-			}
-		}
-		more = len(a.Servers) > 0
-	}
-	return all, err
-}
-
-func (a Answer) connections() (page []Connection, total int, err error) {
-	if a.Error != nil {
-		return nil, 0, fmt.Errorf("server %s refused: %s", a.Server.Name, a.Error.Description)
-	}
-	var d struct {
-		Now         time.Time
-		Total       int
-		Connections []Connection
-	}
-	if err := json.Unmarshal(a.Data, &d); err != nil {
-		return nil, 0, fmt.Errorf("the answer of server %s: %w", a.Server.Name, err)
-	}
-	for _, c := range d.Connections {
-		c.Server = a.Server.ID
-		c.Cluster = a.Server.Cluster
-		c.Age = d.Now.Sub(c.Start)
-		c.Idle = d.Now.Sub(c.Active)
-		page = append(page, c)
-	}
-	return page, d.Total, nil
 }

@@ -24,6 +24,7 @@ import (
 // Server is what one server says of itself and its connections. What it has not said is nil or zero.
 type Server struct {
 	ID, Name, Cluster string
+	Version           string
 
 	Routes   []Peer
 	Gateways map[string][]string // the ids of the connected servers, by cluster

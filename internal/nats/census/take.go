@@ -180,7 +180,7 @@ func (t *taking) read(msg *nats.Msg) error {
 	}
 	s := t.servers[a.Server.ID]
 	if s == nil {
-		s = &Server{ID: a.Server.ID, Name: a.Server.Name, Cluster: a.Server.Cluster}
+		s = &Server{ID: a.Server.ID, Name: a.Server.Name, Cluster: a.Server.Cluster, Version: a.Server.Version}
 		t.servers[s.ID] = s
 		t.heard[s.ID] = map[string]bool{}
 	}

@@ -5,6 +5,7 @@
 package lasting
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -26,8 +27,9 @@ const (
 
 // Options returns the options of a long-lived connection. The caller's own come after the usual ones, and so win.
 //
-// The connection reconnects for ever. It does so after a refusal too, because its callbacks present a renewed credential each time. It
-// buffers nothing meanwhile, so that no write arrives after its caller has given up.
+// The connection reconnects without a limit. It does so after a refusal too, because its callbacks present a renewed credential each time.
+// It buffers nothing meanwhile, so that no write arrives after its caller has given up. But nats.go closes it for good at an error of the
+// server that it does not know, so its owner must handle the end: see [Closed].
 func Options(own ...nats.Option) []nats.Option {
 	usual := []nats.Option{
 		nats.PingInterval(PingInterval),
@@ -39,6 +41,14 @@ func Options(own ...nats.Option) []nats.Option {
 		nats.ReconnectBufSize(-1),
 	}
 	return slices.Concat(usual, own, []nats.Option{addWatch})
+}
+
+// Closed returns the error for a connection that has closed for good, with the server's last error if there is one.
+func Closed(nc *nats.Conn) error {
+	if cause := nc.LastError(); cause != nil {
+		return fmt.Errorf("%w after this error: %w", nats.ErrConnectionClosed, cause)
+	}
+	return nats.ErrConnectionClosed
 }
 
 // Through connects with a function of the library's user, which gets the result of [Options]. If it adds a dialer after them, no socket is

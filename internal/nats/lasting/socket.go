@@ -63,7 +63,8 @@ func (s *socket) Read(p []byte) (int, error) {
 	return n, s.explained(err)
 }
 
-// Write implements net.Conn. The first data after the login shows that it has succeeded. After a refusal, nats.go flushes nothing.
+// Write implements net.Conn. The first data after the login shows that it has succeeded. After a refusal, only TLS writes: its
+// closing alert counts as a login. That is harmless, because the server has answered, and the socket is closed next.
 func (s *socket) Write(p []byte) (written int, err error) {
 	if len(p) > 0 && s.ready.Swap(false) {
 		s.watch.current.Store(s)

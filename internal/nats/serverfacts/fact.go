@@ -25,15 +25,26 @@ type Range struct{ From, Before string }
 
 // HoldsOn reports whether the fact is known to hold on a version, such as "2.15.3". It is false for a text that is no version.
 func (f *Fact) HoldsOn(version string) bool {
-	return isVersion(version) && slices.ContainsFunc(f.Releases, func(r Range) bool { return r.has(version) })
+	return IsVersion(version) && slices.ContainsFunc(f.Releases, func(r Range) bool { return r.has(version) })
 }
 
 // MayHoldOn is [Fact.HoldsOn], but true for an unknown version, such as "".
 func (f *Fact) MayHoldOn(version string) bool {
-	return !isVersion(version) || f.HoldsOn(version)
+	return !IsVersion(version) || f.HoldsOn(version)
 }
 
-// Since names the releases that bring the fact, as in "2.14.11, 2.15.3 or newer".
+// MayHoldOnAny reports whether the fact may hold on one of some servers. Without a version, that is any supported server.
+func (f *Fact) MayHoldOnAny(versions []string) bool {
+	return len(versions) == 0 || slices.ContainsFunc(versions, f.MayHoldOn)
+}
+
+// HoldsOnAll reports whether the versions of some servers are known, and the fact holds on each.
+func (f *Fact) HoldsOnAll(versions []string) bool {
+	lacks := func(version string) bool { return !f.HoldsOn(version) }
+	return len(versions) > 0 && !slices.ContainsFunc(versions, lacks)
+}
+
+// Since names the releases that bring the fact, as in "2.14.10, 2.15.3 or newer".
 func (f *Fact) Since() string {
 	var firsts []string
 	for _, r := range f.Releases {
@@ -41,6 +52,9 @@ func (f *Fact) Since() string {
 	}
 	return strings.Join(firsts, ", ") + " or newer"
 }
+
+// Newest returns the newest supported release.
+func Newest() string { return Supported[len(Supported)-1] }
 
 // Holes returns the security holes that a version may have.
 func Holes(version string) (holes []*Fact) {
@@ -71,4 +85,5 @@ func reaches(version, bound string) bool {
 	return semver.Compare(version, "v"+bound) >= 0
 }
 
-func isVersion(text string) bool { return semver.IsValid("v" + text) }
+// IsVersion reports whether a text is a version as a server states it.
+func IsVersion(text string) bool { return semver.IsValid("v" + text) }

@@ -1,4 +1,4 @@
 // Package subject implements NATS subject patterns and permission checks. Containment, overlap and intersection (algebra.go) are exact. The
-// checks for PUB, SUB and delivery (permissions.go) follow nats-server 2.15.3, also where it admits too much, and are tested against it.
+// checks for PUB, SUB and delivery (permissions.go) follow nats-server, also where it admits too much, and are tested against it.
 // They model ordinary clients only: no MQTT, leaf nodes, account mappings or allow_responses. Start in pattern.go.
 package subject

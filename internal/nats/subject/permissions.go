@@ -1,6 +1,11 @@
 package subject
 
-import "strings"
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
+)
 
 // List is one direction of a permission set. An empty Allow admits everything, as in the server. AllowNone, which [Read] sets, admits
 // nothing: an allow list was given, but the server ignores all its entries.
@@ -12,6 +17,14 @@ type List struct {
 // Permissions is what one user may publish and subscribe. The zero value admits everything.
 type Permissions struct {
 	Pub, Sub List
+	// Release is the version of the server that enforces them. With "", a final "*" of a subscribe entry matches ">", as on older servers.
+	Release string
+}
+
+// On returns the permissions as a version of the server enforces them.
+func (p Permissions) On(release string) Permissions {
+	p.Release = release
+	return p
 }
 
 // The values of Decision.List.
@@ -59,7 +72,7 @@ func (p Permissions) CanPublish(subject string) Decision {
 }
 
 // CanSubscribe decides a SUB (queue "") or a queue SUB (client.go canSubscribeInternal, processSubEx). The text of the subject
-// is matched, so its own wildcards are tokens: sub.allow foo.* admits SUB foo.> and refuses SUB *.a.
+// is matched, so its own wildcards are tokens: sub.allow foo.* refuses SUB *.a. Whether it admits SUB foo.> depends on the release.
 func (p Permissions) CanSubscribe(subject, queue string) Decision {
 	if !sendable(subject) || (queue != "" && !sendable(queue)) {
 		return Decision{List: Protocol, Why: "the protocol cannot carry this subject or queue"}
@@ -68,7 +81,8 @@ func (p Permissions) CanSubscribe(subject, queue string) Decision {
 	if !allowed.Allowed {
 		return allowed
 	}
-	switch by := p.Withheld(subject, queue); {
+	denies := Permissions{Sub: List{Deny: p.covering(p.Sub.Deny, subject)}}
+	switch by := denies.Withheld(subject, queue); {
 	case len(by) > 0:
 		return Decision{List: SubDeny, By: by, Why: "denied"}
 	case queue == systemQueue:
@@ -79,11 +93,21 @@ func (p Permissions) CanSubscribe(subject, queue string) Decision {
 	return allowed
 }
 
+// covering drops the entries that the release does not apply to a subscription: on newer servers only a final ">" matches a final ">".
+func (p Permissions) covering(entries []Entry, subject string) []Entry {
+	if !endsInFullWildcard(subject) || serverfacts.FinalStarAdmitsDeeper.MayHoldOn(p.Release) {
+		return entries
+	}
+	return slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !endsInFullWildcard(string(e.Pattern)) })
+}
+
+func endsInFullWildcard(s string) bool { return s == ">" || strings.HasSuffix(s, ".>") }
+
 func (p Permissions) subAllow(subject, queue string) Decision {
 	if p.Sub.Open() {
 		return Decision{Allowed: true, List: Unlisted, Why: "no sub.allow: everything is allowed"}
 	}
-	plain, queued := match(p.Sub.Allow, subject)
+	plain, queued := match(p.covering(p.Sub.Allow, subject), subject)
 	// Queue entries restrict: if one matches the subject, entries without a queue do not admit a queue SUB.
 	if queue != "" && len(queued) > 0 {
 		if by := admitting(queued, queue); len(by) > 0 {
@@ -103,8 +127,8 @@ func (p Permissions) Delivers(sub, queue, subject string) bool {
 	return insertable(sub) && Pattern(sub).Matches(subject) && len(p.Withheld(subject, queue)) == 0
 }
 
-// Withheld returns the sub.deny entries that match a subject and queue (client.go checkDenySub). They refuse a SUB with that text. Once the
-// connection has loaded its deny filter, they also withhold messages with that original subject.
+// Withheld returns the sub.deny entries that match a subject and queue (client.go checkDenySub). Once the connection has loaded its deny
+// filter, they withhold messages with that original subject.
 func (p Permissions) Withheld(subject, queue string) []Entry {
 	plain, queued := match(p.Sub.Deny, subject)
 	if len(plain) > 0 || queue == "" {

@@ -69,16 +69,16 @@ func (r *Report) checkOn(ctx context.Context, dialer live.Dialer, server string,
 		ops = append(ops, probe.Sub(string(g.Pattern), g.Queue))
 	}
 	verdicts, err := conn.Try(ops)
-	r.compareAll(who, c, verdicts)
+	r.compareAll(who, c, verdicts, conn.Release())
 	return err
 }
 
-func (r *Report) compareAll(who string, c *Credential, verdicts []probe.Verdict) {
+func (r *Report) compareAll(who string, c *Credential, verdicts []probe.Verdict, release string) {
 	for i, op := range c.ops {
 		if verdicts[i] == probe.NotAsked {
 			r.NotTried = append(r.NotTried, who+": "+op.String())
 		} else {
-			r.compare(who, op.String(), verdicts[i] == probe.Allowed, op.Allowed(c.user.May.Permissions))
+			r.compare(who, op.String(), verdicts[i] == probe.Allowed, op.Allowed(c.user.May.On(release)))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/internal/nats/raw"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -54,7 +55,7 @@ func (r *Report) show(broker *sandbox.Broker, c *Credential) (err error) {
 	if err != nil {
 		return err
 	}
-	r.compareAll(c.File, c, verdicts)
+	r.compareAll(c.File, c, verdicts, server.VERSION)
 	for i, op := range c.ops {
 		if c.Place == Beside && verdicts[i] == probe.Allowed {
 			r.compare(c.File, "delivery across accounts of "+op.String(), t.delivered(op), false)

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/calls"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 )
@@ -73,7 +74,7 @@ func (f *finding) try(may subject.Permissions, dir subject.Dir, text, queue stri
 		if dir == subject.Pub {
 			return subject.Permissions{Pub: l}.CanPublish(text)
 		}
-		return subject.Permissions{Sub: l}.CanSubscribe(text, queue)
+		return subject.Permissions{Sub: l, Release: may.Release}.CanSubscribe(text, queue)
 	}
 	if d := decide(subject.List{}); !d.Allowed {
 		f.never = d.Why
@@ -111,6 +112,9 @@ func (f *finding) trySubscribe(may subject.Permissions, pattern, queue string) {
 	}
 	if held != nil {
 		f.remark = "a deny withholds the messages on " + strings.Join(held, ", ")
+	}
+	if may.Release == "" && !may.On(serverfacts.Newest()).CanSubscribe(pattern, queue).Allowed {
+		f.remark = lines(f.remark, "nats-server "+serverfacts.Newest()+" refuses it, because a final * no longer admits >. Grant "+pattern+" itself.")
 	}
 	if strings.HasSuffix(pattern, ".*") && slices.ContainsFunc(f.allows, func(g subject.Grant) bool { return string(g.Pattern) == pattern }) {
 		f.remark = lines(f.remark, pattern+" "+checks.AdmitsWildcard+". To keep users apart, give each user its own subject.")

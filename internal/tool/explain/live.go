@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/nats-io/jwt/v2"
-
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
+	"github.com/cotalctl/cotalctl/internal/tool/explain/evidence"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
@@ -22,14 +21,15 @@ type serverView struct {
 }
 
 // Heard takes what a server has said about the user's login. Later decisions use its permissions instead of those in the files.
-func (u *User) Heard(refusal string, reported *jwt.Permissions, unreported error) {
+func (u *User) Heard(server *evidence.Server) {
 	switch {
-	case refusal != "":
-		u.live = &serverView{refusal: refusal}
-	case unreported != nil:
-		u.live = &serverView{unreported: "the server did not report the permissions: " + unreported.Error()}
+	case server.Refusal != "":
+		u.live = &serverView{refusal: server.Refusal}
+	case server.Unreported != nil:
+		u.live = &serverView{unreported: "the server did not report the permissions: " + server.Unreported.Error()}
 	default:
-		may := inventory.NewPowers(*reported)
+		may := inventory.NewPowers(*server.Me.May)
+		may.Release = server.Release()
 		u.live = &serverView{may: may, remark: "the permissions were reported by the server"}
 		if u.Known() {
 			may.LongAcks, may.NoJetStream, u.live.remark = u.May.LongAcks, u.May.NoJetStream, compare(u.withServerDenies(), may)

@@ -15,12 +15,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
-
-// defaultConnectLine is the server's default limit for a CONNECT line, in bytes.
-const defaultConnectLine = 4096
 
 const issueAgain = "Issue the credential again."
 
@@ -178,9 +176,10 @@ func (u *User) notLookedAt() (notes []string) {
 	if u.Account == nil {
 		notes = []string{"not checked: the account's JWT (revocations, signing keys, default permissions, limits); give it with --in"}
 	}
-	if n := mint.ConnectBytes(u.Size, ""); n > defaultConnectLine && len(u.Servers) == 0 && !u.InSpace() {
-		notes = append(notes, fmt.Sprintf("not checked: the server's max_control_line; the default of %d refuses this CONNECT of %d bytes",
-			defaultConnectLine, n))
+	if n := mint.ConnectBytes(u.Size, ""); n > inventory.DefaultControlLine && len(u.Servers) == 0 && !u.InSpace() {
+		notes = append(notes, fmt.Sprintf("not checked: the server's max_control_line; the default of %d refuses this CONNECT of %d bytes, "+
+			"except on nats-server %s",
+			inventory.DefaultControlLine, n, serverfacts.LimitsConnectSeparately.Since()))
 	}
 	return notes
 }

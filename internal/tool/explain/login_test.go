@@ -133,7 +133,7 @@ func TestLive(t *testing.T) {
 		u := read(t, c, old)
 		server := evidence.Connect(t.Context(), evidence.Login{Inboxes: u.Inboxes(),
 			Servers: connect.Servers{URLs: s.URL(), Options: []nats.Option{c.Option()}, Timeout: time.Minute}})
-		u.Heard(server.Refusal, server.Me.May, server.Unreported)
+		u.Heard(server)
 		server.Close()
 		if d := u.Decide(calls.New("publish", "a")); d.Verdict != tc.want || !strings.Contains(d.Cause+lines(d.Partial...), tc.says) {
 			t.Errorf("got %+v, want %s with %q", d, tc.want, tc.says)

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -32,11 +33,16 @@ type Input struct {
 
 	Home *Home // the space of the directory; nil unless a command has looked for one
 
+	// Operator has the expiry of the directory's operator, for the users that the directory has on record.
+	Operator expiry.List
+
 	NscThrough string // precedes nsc in suggested commands
 
 	domains []string             // see [User.Domains]
 	hits    map[any][]checks.Hit // see [Input.HitsOf]
 	mends   map[mendKey]string   // see [Input.Mend]
+
+	expiries map[*inventory.Account]expiry.List // see [Input.expiriesAbove]
 }
 
 // HitsOf returns what the audit's checks find in a server. They run once, however many lines of a log ask.

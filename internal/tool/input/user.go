@@ -11,6 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/checks"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -138,6 +140,40 @@ func (u *User) Refused() string {
 	return why
 }
 
+// End returns the first expiry that ends the user's logins: that of its credential, its account or its operator.
+func (u *User) End() (first expiry.Item, found bool) {
+	var all expiry.List
+	switch {
+	case u.Record != nil && !mint.Unlimited(u.Record.IssuedAt, u.Record.Expires):
+		all = expiry.Of(expiry.Credential, u.Called, u.Record.IssuedAt, u.Record.Expires)
+	case u.JWT != nil:
+		all = expiry.Of(expiry.Credential, u.Called, u.JWT.IssuedAt, u.JWT.Expires)
+	case u.Record == nil: // it has no credential yet, or logs in without a JWT
+		return first, false
+	}
+	return append(all, u.given.expiriesAbove(u.Account)...).EndOfLogins(u.given.Estate.Versions()...)
+}
+
+// expiriesAbove returns the expiries of an account, which may be nil, and of its operator.
+func (s *Input) expiriesAbove(a *inventory.Account) expiry.List {
+	if a == nil {
+		return s.Operator
+	}
+	list, known := s.expiries[a]
+	if known {
+		return list
+	}
+	list = expiry.OfAccount(a.JWT)
+	if a.Operator != nil {
+		list = append(list, expiry.OfOperator(a.Operator.JWT)...)
+	}
+	if s.expiries == nil {
+		s.expiries = map[*inventory.Account]expiry.List{}
+	}
+	s.expiries[a] = list
+	return list
+}
+
 // Revoked reports whether the user's account has revoked it.
 func (u *User) Revoked() bool { return u.refusal().Revoked }
 
@@ -151,7 +187,7 @@ func (u *User) refusal() (why checks.Hit) {
 		return why
 	}
 	// Skip the per-server checks: one server may refuse a long CONNECT line that the others accept.
-	alone, ctx := *u.User, checks.Context{Estate: u.given.Estate, Now: u.given.Now}
+	alone, ctx := *u.User, checks.Context{Estate: u.given.Estate, Now: u.given.Now, Versions: u.given.Estate.Versions()}
 	alone.Servers = nil
 	for _, hit := range ctx.Run(&alone) {
 		// A revocation is checked last and overrides other reasons. Being outside the login hours does not count, because that is temporary.

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/nats/raw"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
@@ -47,11 +48,15 @@ func (o Op) Line(id int) string {
 	return raw.Sub(o.Subject, o.Queue, strconv.Itoa(id))
 }
 
-// Allowed predicts whether a server admits the operation. Permissions do not apply to a reply subject,
-// but the server refuses one below $JS.
+// Allowed predicts whether a server of the release may.Release admits the operation. Permissions do not apply to a reply subject, but the
+// server reserves some.
 func (o Op) Allowed(may subject.Permissions) bool {
 	if o.Dir == subject.Pub {
-		return may.CanPublish(o.Subject).Allowed && !strings.HasPrefix(o.Reply, "$JS.")
+		reserved := "$JS."
+		if serverfacts.AcceptsJetStreamReply.HoldsOn(may.Release) {
+			reserved = "$JS.ACK."
+		}
+		return may.CanPublish(o.Subject).Allowed && !strings.HasPrefix(o.Reply, reserved)
 	}
 	return may.CanSubscribe(o.Subject, o.Queue).Allowed
 }

@@ -65,6 +65,7 @@ func Read(ctx context.Context, nc *nats.Conn, dial func(url string) (*nats.Conn,
 		}
 	}
 	s.noteLeaves()
+	s.noteVersions()
 	s.Accounts = sorted.Keys(s.known)
 	if trust := s.brokers[0].Connected.Trust; trust.Operators == nil {
 		s.Conf = configuration(s.known, s.connected)
@@ -120,6 +121,16 @@ func (s *survey) noteLeaves() {
 	}
 	if len(leaves) > 0 {
 		s.Unseen = append(s.Unseen, "the users behind the leaf node connections with "+textfmt.Some(leaves, 5))
+	}
+}
+
+// noteVersions lists the servers' versions, unless a server may be missing or behind a leaf node connection.
+func (s *survey) noteVersions() {
+	if len(s.Unread)+len(s.Unseen) > 0 {
+		return
+	}
+	for _, c := range s.brokers {
+		s.Versions = sorted.Set(s.Versions, slice.Map(c.Servers, func(one *census.Server) string { return one.Version }))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -42,7 +43,8 @@ func (p *wayFinder) receives(t *target, g subject.Grant, delivered subject.Patte
 	denies := p.May.Denied(subject.Allow(subject.Sub, ">"))
 	passes := slices.ContainsFunc(t.parts, func(part subject.Pattern) bool { return !subject.CoveredBy(part, denies) })
 	wildcard := slices.ContainsFunc([]subject.Pattern{g.Pattern, g.Wide()}, func(sub subject.Pattern) bool {
-		return subject.Overlaps(sub, delivered) && p.May.CanSubscribe(string(sub), g.Queue).Allowed
+		admits := func(release string) bool { return p.May.On(release).CanSubscribe(string(sub), g.Queue).Allowed }
+		return subject.Overlaps(sub, delivered) && slices.ContainsFunc(serverfacts.Supported, admits)
 	})
 	return wildcard && passes || p.May.CanReach(g, delivered)
 }

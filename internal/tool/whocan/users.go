@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -36,7 +36,7 @@ type Row struct {
 	User    string     `json:"user"`
 	Account string     `json:"account"`
 	Profile string     `json:"profile"`
-	Expires *time.Time `json:"expires"` // nil if the credential never expires or was not issued
+	Expires *time.Time `json:"expires"` // nil if the login never expires, or no credential was issued
 	Refused string     `json:"refused"` // why the user cannot log in, or ""
 	Login   string     `json:"login"`
 	Known   bool       `json:"known"`  // the files contain the user's permissions
@@ -47,6 +47,8 @@ type Row struct {
 	Files   []string   `json:"files"`
 	// Terms has the terms of the login that are set, by their keys in as_found.
 	Terms map[string][]string `json:"terms,omitempty"`
+	// ExpiresWith names the account or operator whose expiry Expires is, if that comes before the credential's own.
+	ExpiresWith string `json:"expires_with,omitempty"`
 
 	identity string
 	revoked  bool
@@ -66,17 +68,18 @@ func List(s *input.Input, findings []audit.Finding) *Users {
 	names := accountNames(s)
 	gravest := gravestFindings(s, findings)
 	remote, unsure := remoteStreams(s), []string{}
+	watched := dueInFiles(s)
 	for _, u := range slices.Concat(s.Users, s.Roles()) {
 		r := &Row{User: u.Called, Account: names[u.AccountID], Profile: problem.Redact(u.Profile), Refused: u.Refused(), Login: login(u),
 			Known: u.Known(), Writes: []string{}, Denies: []string{}, Reads: []string{}, Files: filesOf(u), identity: identity(u)}
 		r.readTerms(inventory.TermsOf(u.User, s.Now))
 		r.revoked = r.Refused != "" && u.Revoked()
-		if u.JWT != nil && u.JWT.Expires != 0 {
-			const lastSecond = 253402300799 // end of the year 9999, the latest time that JSON can encode
-			r.Expires = new(time.Unix(min(max(u.JWT.Expires, 0), lastSecond), 0).UTC())
-		}
-		if u.Record != nil && !mint.Unlimited(u.Record.IssuedAt, u.Record.Expires) {
-			r.Expires = new(time.Unix(u.Record.Expires, 0).UTC())
+		if end, found := u.End(); found {
+			r.Expires = &end.Until
+			if end.Kind != expiry.Credential {
+				r.ExpiresWith = problem.Redact(end.String())
+				watched = slice.AppendNew(watched, end)
+			}
 		}
 		if r.Known {
 			r.readWrites(u)
@@ -96,8 +99,25 @@ func List(s *input.Input, findings []audit.Finding) *Users {
 	for _, name := range unsure {
 		l.Notes = append(l.Notes, "Account "+name+" has no JetStream in these files. What its users read on another server is not known.")
 	}
+	for _, item := range watched.Sorted() {
+		l.Notes = append(l.Notes, "The "+problem.Redact(item.Warning(s.Now))+".")
+	}
 	slices.SortStableFunc(l.Users, byRisk)
 	return l
+}
+
+// dueInFiles returns the activations and certificates that are due for renewal. They stop users without ending their credentials.
+func dueInFiles(s *input.Input) (all expiry.List) {
+	if s.Estate == nil {
+		return nil
+	}
+	for _, a := range s.Estate.Accounts {
+		all = append(all, slice.Filter(expiry.OfAccount(a.JWT), func(i expiry.Item) bool { return i.Kind == expiry.Activation })...)
+	}
+	for _, server := range s.Estate.Servers {
+		all = slice.AppendNew(all, server.Conf.Expiries()...)
+	}
+	return slice.Filter(all, func(i expiry.Item) bool { return i.State(s.Now) != expiry.Valid })
 }
 
 func severityRank(severity string) int {

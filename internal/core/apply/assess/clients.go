@@ -21,6 +21,7 @@ type Client struct {
 	User, Profile string
 	Subscriptions []subject.Entry
 	Had, Has      jwt.Permission // to subscribe, before and after the change
+	Release       string         // the version of its server
 }
 
 // MayNarrow is false if a permission, or a template for one, keeps all that it allows.
@@ -43,8 +44,8 @@ func Subscriptions(account string, clients []Client, unseen error) (items []appl
 		ended := map[string][]string{} // the users, by subject
 		thinned := map[string][]string{}
 		for _, c := range byProfile[profile] {
-			had := inventory.NewPowers(jwt.Permissions{Sub: c.Had})
-			has := inventory.NewPowers(jwt.Permissions{Sub: c.Has})
+			had := inventory.NewPowers(jwt.Permissions{Sub: c.Had}).On(c.Release)
+			has := inventory.NewPowers(jwt.Permissions{Sub: c.Has}).On(c.Release)
 			for _, sub := range c.Subscriptions {
 				if !had.CanSubscribe(string(sub.Pattern), sub.Queue).Allowed { // the server has made it without asking
 					continue

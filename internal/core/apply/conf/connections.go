@@ -77,6 +77,7 @@ func (r *planner) planSubscriptions() error {
 		for _, c := range all {
 			if client, concerned := narrowed[account][c.User]; concerned && c.Kind != census.LeafNode {
 				client.Subscriptions = c.Entries()
+				client.Release = c.Release
 				clients = append(clients, client)
 			}
 		}

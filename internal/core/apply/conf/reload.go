@@ -25,7 +25,7 @@ const reloadCommand = "nats-server --signal reload"
 
 // signal sends a signal to the server named by the configuration's pid_file, and reports success. Signal 0 only tests that it runs.
 func (r *rollout) signal(signal syscall.Signal) bool {
-	name := cmp.Or(r.conf.Root.Get("pid_file"), r.conf.Root.Get("pidfile")).Text()
+	name := r.pidFile()
 	for _, path := range []string{name, filepath.Join(filepath.Dir(r.Path), name)} {
 		text, _ := source.ReadFileUpTo(path, 64)
 		if pid, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && pid > 0 && signalServer(pid, r.Path, signal) {
@@ -33,6 +33,10 @@ func (r *rollout) signal(signal syscall.Signal) bool {
 		}
 	}
 	return false
+}
+
+func (r *rollout) pidFile() string {
+	return cmp.Or(r.conf.Root.Get("pid_file"), r.conf.Root.Get("pidfile")).Text()
 }
 
 // reload makes the servers read the configuration again, and waits until all show its digest or the wait times out.
@@ -57,6 +61,10 @@ func (r *rollout) reload() error {
 	if lacking := r.lacking(); len(lacking) > 0 {
 		if stranger := r.stranger(); stranger != "" {
 			fmt.Fprintf(r.Notes, "cotalctl: warning: %s\n", stranger)
+		}
+		if !signaled && r.pidFile() != "" {
+			fmt.Fprintf(r.Notes, "cotalctl: note: no server was reloaded: %s names no nats-server that runs here on this configuration, "+
+				"and that this user may signal\n", show.Path(r.pidFile()))
 		}
 		fmt.Fprintf(r.Notes, "waiting up to %s for %s to load the new configuration; run there: %s\n", r.Wait,
 			textfmt.Count(len(lacking), "server"), reloadCommand)

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"bytes"
+	"debug/buildinfo"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -37,7 +38,6 @@ func signalServer(pid int, config string, signal syscall.Signal) bool {
 	}
 	defer process.Release()
 	dir := "/proc/" + strconv.Itoa(pid)
-	name, _ := os.ReadFile(dir + "/comm")
 	args, _ := os.ReadFile(dir + "/cmdline")
 	reads := slices.ContainsFunc(strings.Split(string(args), "\x00"), func(arg string) bool {
 		if strings.HasPrefix(arg, "-") {
@@ -48,5 +48,16 @@ func signalServer(pid int, config string, signal syscall.Signal) bool {
 		}
 		return sameFile(arg, config)
 	})
-	return string(name) == "nats-server\n" && reads && process.Signal(signal) == nil
+	return reads && isServer(dir) && process.Signal(signal) == nil
+}
+
+// isServer reports whether the process of a folder in /proc runs the program nats-server, under whatever name. The name is enough, because
+// the program of a process with capabilities cannot be read.
+func isServer(dir string) bool {
+	name, _ := os.ReadFile(dir + "/comm")
+	if string(name) == "nats-server\n" {
+		return true
+	}
+	program, err := buildinfo.ReadFile(dir + "/exe")
+	return err == nil && strings.HasPrefix(program.Path, "github.com/nats-io/nats-server/")
 }

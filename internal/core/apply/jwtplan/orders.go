@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 )
 
 // SignerID names a signing key of an account. Scoped is the public key of a scoped signing key, or "" for the unscoped one.
@@ -132,6 +133,7 @@ func (r *Planner) keyOf(u contract.User) (seed []byte, public string, err error)
 type Signer struct {
 	*mint.Issuer
 	Revoked jwt.RevocationList
+	End     expiry.Item // see [EndOfLogins]
 }
 
 // Mint signs the ordered credentials and adds them to the roster. Store the roster before WriteFiles, so that each can be revoked.
@@ -177,7 +179,7 @@ func (r *Planner) issueUser(u contract.User, o *UserOrder, signer *Signer) ([]by
 	m.Add(keydir.Issued{User: cred.PublicKey, Account: signer.Account(), Issuer: signer.PublicKey(), Profile: u.Profile, Name: u.Name,
 		Alias: alias, Tags: o.tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires})
 	m.RenewAt, m.Digest = cred.Expires-(cred.Expires-cred.IssuedAt)/3, Digest(text)
-	written := apply.Credential{User: u.Name, Key: cred.PublicKey, File: show.Name(r.fileOf(u)), Inbox: o.inbox}
+	written := apply.Credential{User: u.Name, Key: cred.PublicKey, File: show.Name(r.fileOf(u)), Inbox: o.inbox, Above: signer.End}
 	if !mint.Unlimited(cred.IssuedAt, cred.Expires) {
 		written.Expires = cred.Expires
 	}

@@ -47,7 +47,7 @@ func Subscribers(ctx context.Context, links []*accounts.Link, account *jwt.Accou
 				return expanded.Sub
 			}
 			clients = append(clients, assess.Client{User: cmp.Or(u.Name, u.User), Profile: scope.Profile, Subscriptions: u.Subscriptions,
-				Had: under(scope.Had), Has: under(scope.Has)})
+				Had: under(scope.Had), Has: under(scope.Has), Release: u.Release})
 		}
 	}
 	return clients, unseen

@@ -169,7 +169,8 @@ func (r *rollout) signer(id jwtplan.SignerID) (*jwtplan.Signer, error) {
 	}
 	defer key.Wipe()
 	issuer, err := credential.IssuerFrom(key, a.stored.Subject)
-	return &jwtplan.Signer{Issuer: issuer, Revoked: a.next.Revocations}, err
+	end := jwtplan.EndOfLogins(r.servers.Links(), r.operator, a.next.AccountClaims)
+	return &jwtplan.Signer{Issuer: issuer, Revoked: a.next.Revocations, End: end}, err
 }
 
 // checkSeeds checks that the seeds to sign all new credentials are available. It runs before any old credential is revoked.

@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -26,7 +27,7 @@ var accountChecks = []*Check{{
 }, {
 	Code: "A045", Severity: Warning, Title: "an auth callout decides who gets in", Cite: fact("auth-callout"), Account: ofAccountJWT(callout),
 	Why: "The callout service decides who connects, and with which permissions. It is an error if the service may put users into every " +
-		"account (`*`). With `xkey`, the server does not check who signed an encrypted response; the user JWT inside still needs a key " +
+		"account (`*`). With `xkey`, older servers do not check who signed an encrypted response; the user JWT inside still needs a key " +
 		"of its account.",
 	Fix:    "name the accounts that the callout may put users into, and protect its users and its curve key like signing keys",
 	Limits: "The audit does not see the service's answers. The users in `auth_users` bypass it, and are checked by their own JWTs.",
@@ -115,8 +116,8 @@ func callout(_ *Context, a *inventory.Account) []Hit {
 	return slices.Concat(
 		[]Hit{{Says: "the users " + strings.Join(x.AuthUsers, ", ") + " decide who else connects to this account, and with which permissions"}},
 		when(x.AllowedAccounts.Contains(jwt.AnyAccount), Hit{Severity: Error, Says: "the callout may bind a user to every account of the operator"}),
-		when(x.XKey != "", Hit{Says: "the server does not check who signed a response that is encrypted with the curve key " + x.XKey +
-			"; the user JWT inside still needs a key of its account",
+		when(x.XKey != "", Hit{Where: serverfacts.TrustsAnyCalloutSigner, Says: "the server does not check who signed a response that is encrypted " +
+			"with the curve key " + x.XKey + "; the user JWT inside still needs a key of its account",
 			Was: "an answer encrypted by the curve key " + x.XKey + " skips the checks of its issuer: the key is a trust root"}))
 }
 

@@ -164,8 +164,9 @@ func systemJetStream(_ *Context, s *inventory.Server) (hits []Hit) {
 }
 
 func shortControlLine(ctx *Context, s *inventory.Server) []Hit {
-	return when(s.ConnectLine > 0 && ctx.ControlLine > s.ConnectLine,
-		Hit{At: s.ConnectAt, Says: fmt.Sprintf("a CONNECT line may have %d bytes, the credentials need %d", s.ConnectLine, ctx.ControlLine)})
+	limit := s.ConnectLimit(ctx.Versions...)
+	return when(limit > 0 && ctx.ControlLine > limit,
+		Hit{At: s.ConnectAt, Says: fmt.Sprintf("a CONNECT line may have %d bytes, the credentials need %d", limit, ctx.ControlLine)})
 }
 
 func unknownValues(_ *Context, s *inventory.Server) []Hit {

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -49,8 +50,8 @@ var userJWTChecks = []*Check{{
 	Limits: "The clock of the auditing machine is trusted.",
 }, {
 	Code: "A027", Severity: Error, Title: "the credential is too long for the server", Cite: fact("sizes"), User: ofJWT(tooLong),
-	Why: "The server refuses a CONNECT line above its limit, which is 4096 bytes by default. nats.go sends the JWT, 261 more bytes and the " +
-		"client's name. The JWT of a scoped user does not grow with its permissions.",
+	Why: "The server refuses a CONNECT line above its limit, which is 4096 bytes by default, and 64 KiB on newer servers with an " +
+		"operator. nats.go sends the JWT, 261 more bytes and the client's name. The JWT of a scoped user does not grow with its permissions.",
 	Fix:    "raise max_control_line (from 2.15.4 max_connect_line), list fewer entries, or use a scoped signing key",
 	Limits: "It needs `--control-line`, or the server's configuration in the same run. Client names and compiled sets are not measured.",
 }, {
@@ -151,10 +152,16 @@ func tooLong(ctx *Context, u *inventory.User) []Hit {
 				Was: fmt.Sprintf("a client's CONNECT of it is %d bytes, max_control_line %d", n, ctx.ControlLine)})
 	}
 	for _, s := range u.Servers {
-		if s.ConnectLine > 0 && n > s.ConnectLine {
-			return []Hit{{LocksOut: true, Why: fmt.Sprintf("its CONNECT has %d bytes, and %s of %s is %d",
-				n, s.ConnectKey, filepath.Base(s.At.File), s.ConnectLine)}}
+		limit := s.ConnectLimit(ctx.Versions...)
+		if limit <= 0 || n <= limit {
+			continue
 		}
+		h := Hit{LocksOut: true, Why: fmt.Sprintf("its CONNECT has %d bytes, and %s of %s is %d", n, s.ConnectKey, filepath.Base(s.At.File), limit)}
+		if n <= s.ConnectLimit(serverfacts.Newest()) {
+			h.Was = "cannot log in: " + h.Why
+			h.Why += "; nats-server " + serverfacts.LimitsConnectSeparately.Since() + " admits it"
+		}
+		return []Hit{h}
 	}
 	return nil
 }
@@ -226,6 +233,9 @@ func refusedLogins(ctx *Context, u *inventory.User) []Hit {
 		return hits
 	}
 	a := u.Account.JWT
+	if op := u.Account.Operator; op != nil && serverfacts.EnforcesOperatorExpiry.HoldsOnAll(ctx.Versions) { // elsewhere it may still have access
+		hits = append(hits, never(ctx.past(op.JWT.Expires), "its operator expired at "+clock(op.JWT.Expires))...)
+	}
 	return slices.Concat(hits,
 		never(ctx.past(a.Expires), "its account expired at "+clock(a.Expires)),
 		never(ctx.future(a.NotBefore), "its account is not valid before "+clock(a.NotBefore)),

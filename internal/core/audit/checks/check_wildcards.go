@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -18,7 +19,7 @@ var wildcardChecks = []*Check{{
 		"with the wildcard itself.",
 	Fix: "list the last tokens, write > if all depths are meant, or add the deny <entry>.> if no other entry needs those subjects",
 	Limits: "A closing deny can also block messages pulled from JetStream. The audit sees that only if their subjects are subscribe " +
-		"entries too.",
+		"entries too. Newer servers refuse the subscription, so the entry is not reported if all servers are known to be such.",
 }, {
 	Code: "A006", Severity: Error, Title: "a key or filter that ends in * admits >", Cite: fact("j1"), Set: filterStars,
 	Why: "A final `*` in the key of a direct get or the filter of a consumer also matches the token `>`. The JetStream API reads that as a " +
@@ -56,7 +57,8 @@ func finalStars(s *Set) (hits []Hit) {
 			continue
 		}
 		if witness, ok := s.Reaches(g, closing.Pattern, granted...); ok {
-			hits = append(hits, Hit{Grant: g, Witness: witness, Says: "the final * admits SUB " + string(g.Wide()) + ", which delivers deeper subjects"})
+			hits = append(hits, Hit{Grant: g, Witness: witness, Where: serverfacts.FinalStarAdmitsDeeper,
+				Says: "the final * admits SUB " + string(g.Wide()) + ", which delivers deeper subjects"})
 		} else if blocked := s.closesTooMuch(g, closing.Pattern); blocked != nil {
 			hits = append(hits, blocked...)
 		} else if s.Profile == nil && s.Source == grantee.Configured && s.CanSubscribe(string(g.Pattern), g.Queue).Allowed {

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/deputy"
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -77,6 +78,8 @@ type Hit struct {
 	// Classes has the deputy classes of a hit that stands for all entries of a user.
 	Classes []string
 
+	Where *serverfacts.Fact // the hit is true only on the servers with this behaviour; nil if it is on all
+
 	Listener string // for A074, the kind of connection that is refused
 	Headline string // first sentence of the report; set for a Door check or a server that was not audited
 
@@ -100,6 +103,12 @@ type Context struct {
 	OneFile     bool              // the input is a single file by design, as in audit.Bytes
 	Now         time.Time         // zero turns off the checks that need a clock
 	ControlLine int               // the servers' max_control_line, from the caller; 0 if not given
+	Versions    []string          // of the servers; if there is none, the checks assume the worst supported server
+}
+
+// Applying drops the hits about a behaviour that none of the servers has.
+func (ctx *Context) Applying(hits []Hit) []Hit {
+	return slices.DeleteFunc(hits, func(h Hit) bool { return h.Where != nil && !h.Where.MayHoldOnAny(ctx.Versions) })
 }
 
 // All lists the checks, sorted by code. A code is never reused.
@@ -107,6 +116,7 @@ var All = slices.SortedFunc(slices.Values(slices.Concat(
 	allowAllChecks, inboxChecks, wildcardChecks, jetStreamChecks, bucketChecks, systemChecks, uselessGrantChecks, deputyChecks, contractChecks,
 	userJWTChecks, scopedChecks, signerChecks, accountChecks, sharingChecks, unjudgedChecks, waiverChecks,
 	confLoginChecks, confSecretChecks, confServerChecks, confSettingChecks, agreementChecks, missingGrantChecks, coverageChecks, needsChecks,
+	expiryChecks,
 )), func(a, b *Check) int { return strings.Compare(a.Code, b.Code) })
 
 var noCheck = &Check{}
@@ -140,7 +150,7 @@ func (ctx *Context) Run(on any) (hits []Hit) {
 		if _, whole := on.(*inventory.Estate); whole && c.Estate != nil {
 			found = c.Estate(ctx)
 		}
-		for _, h := range found {
+		for _, h := range ctx.Applying(found) {
 			h = c.Complete(h)
 			if s, ok := on.(*inventory.Server); ok && c.Absence {
 				h = ofAbsence(h, s)

@@ -219,9 +219,9 @@ type reachKey struct {
 	not, only *Store
 }
 
-// Reserved lists the subjects that the server refuses as a reply or delivery subject (nats-server 2.15.3 isReservedReply,
-// isReservedDestination).
-var Reserved = []subject.Pattern{"$JS.>", "_R_.>", "_GR_.>", "$GR.>"}
+// Reserved lists the subjects that every supported server refuses as a reply or delivery subject (isReservedReply). Newer ones refuse all
+// below $JS.
+var Reserved = []subject.Pattern{"$JS.ACK.>", "_R_.>", "_GR_.>"}
 
 func (all *Stores) reach(key reachKey) *Reach {
 	if r := all.reaches[key]; r != nil {

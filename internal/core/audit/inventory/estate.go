@@ -58,6 +58,14 @@ func (e *Estate) Current() (accounts []*Account) {
 	return accounts
 }
 
+// Versions returns those of the running servers, or nil if they are not known. The estate may be nil.
+func (e *Estate) Versions() []string {
+	if e == nil || e.Seen == nil {
+		return nil
+	}
+	return e.Seen.Versions
+}
+
 // Skipped is a file that was ignored.
 type Skipped struct {
 	File    string

@@ -15,6 +15,7 @@ import (
 // Seen is what running servers have shown of themselves.
 type Seen struct {
 	Name       string   // stands in place of a file's name
+	Versions   []string // of the servers; nil unless all have told theirs
 	JWTs       []string // of operators, accounts and connected users
 	Conf       string   // for servers without JWTs: their accounts and connected logins, as a configuration would have them
 	System     string   // the public key of the system account, for servers with JWTs

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // Server is a nats-server configuration.
@@ -34,7 +35,7 @@ type Server struct {
 	Sentinel     *User       // default_sentinel; not among the users of the estate
 	SystemKey    string      // public key of the system account under an operator, else ""
 
-	ConnectLine int    // size limit of a CONNECT line in bytes; 0 if unknown
+	ConnectLine int    // the setting that limits a CONNECT line, in bytes; 0 if unknown. See [Server.ConnectLimit]
 	ConnectKey  string // the setting of that limit: max_connect_line or max_control_line
 	ConnectAt   problem.Pos
 	LongAcks    bool   // js_ack_fc_v2
@@ -80,6 +81,21 @@ func (s *Server) Trusts(a *Account) bool {
 	return s.OperatorMode && (a == nil || s.TrustedKeys == nil || slices.Contains(s.TrustedKeys, a.JWT.Issuer))
 }
 
+// DefaultControlLine is the default of max_control_line, in bytes.
+const DefaultControlLine = 4096
+
+// ConnectLimit returns the longest CONNECT line that servers of all these versions take, or 0 if that is not known. Without a version, it
+// is that of any supported server.
+func (s *Server) ConnectLimit(versions ...string) int {
+	const forTokens = 64 << 10
+	takesTokens := s.OperatorMode || s.Conf.Root.Get("authorization", "auth_callout") != nil
+	byDefault := s.ConnectKey == "max_control_line" && s.ConnectLine >= DefaultControlLine
+	if takesTokens && byDefault && serverfacts.LimitsConnectSeparately.HoldsOnAll(versions) {
+		return max(forTokens, s.ConnectLine)
+	}
+	return s.ConnectLine
+}
+
 // Hide removes the secrets of the configuration from a text. The server may be nil.
 func (s *Server) Hide(text string) string {
 	if s == nil {
@@ -109,7 +125,7 @@ func newServer(name string, c *natsconf.Config) *Server {
 	top := c.Root
 	s := &Server{Conf: c, Refusals: c.Refusals(), Unknowns: c.Unknowns(), LongAcks: top.Get("feature_flags", "js_ack_fc_v2").True(),
 		OperatorMode: len(top.Get("operator").Items())+len(top.Get("trusted").Items()) > 0,
-		ConnectLine:  4096, ConnectKey: "max_control_line", ConnectAt: top.At}
+		ConnectLine:  DefaultControlLine, ConnectKey: "max_control_line", ConnectAt: top.At}
 	s.Origin = Origin{Name: name, At: top.At, Server: s}
 	if claims, err := jwt.DecodeUserClaims(top.Get("default_sentinel").Text()); err == nil {
 		s.Sentinel = newUser(s.Origin, claims, 0)

@@ -167,7 +167,7 @@ func (i *Instance) dial(t *term, account string) (*nats.Conn, error) {
 		}
 		return nil, err
 	}
-	conn.SetClosedHandler(func(*nats.Conn) { t.end(nats.ErrConnectionClosed) })
+	conn.SetClosedHandler(func(nc *nats.Conn) { t.end(lasting.Closed(nc)) })
 	conn.SetDisconnectErrHandler(lasting.WarnOfSilence(i.log.With("connection", account)))
 	t.onEnd(conn.Close)
 	return conn, nil

@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -143,7 +144,7 @@ func (p *Process) watch(ctx context.Context, servers string) error {
 		case <-p.config.Reload:
 		}
 		if i := slices.IndexFunc(s.conns[1:], (*nats.Conn).IsClosed); i >= 0 { // pooled connections do not report to s.closed
-			return errors.Join(nats.ErrConnectionClosed, s.conns[1+i].LastError())
+			return lasting.Closed(s.conns[1+i])
 		} else if s.connected() && !slices.ContainsFunc(s.all(), credential.stale) {
 			continue
 		}

@@ -151,7 +151,7 @@ func (p *Process) options(c credential, closed chan<- error) []nats.Option {
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			p.warn("connection error", "profile", c.profile, "error", err)
 		}),
-		nats.ClosedHandler(func(nc *nats.Conn) { closed <- errors.Join(nats.ErrConnectionClosed, nc.LastError()) }),
+		nats.ClosedHandler(func(nc *nats.Conn) { closed <- lasting.Closed(nc) }),
 	}
 	return lasting.Options(append(own, p.config.Options...)...)
 }

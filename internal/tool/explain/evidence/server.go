@@ -258,6 +258,9 @@ func (s *Server) own() *doctor.Login {
 	return nil
 }
 
+// Release returns the version of the server, or "" without a connection.
+func (s *Server) Release() string { return s.nc.ConnectedServerVersion() }
+
 // System reports whether the servers answer the login as one of the system account.
 func (s *Server) System() bool { return s.health() != nil && s.own() == nil }
 

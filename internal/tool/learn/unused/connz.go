@@ -13,20 +13,20 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
 const (
-	connz    = "$SYS.REQ.ACCOUNT.PING.CONNZ"
 	pageSize = 256
-	// The server remembers the subscriptions that a connection had when it closed.
-	askClosed = `{"auth":true,"subscriptions_detail":true,"state":1,"sort":"stop","limit":%d}`
+	// The server remembers the subscriptions that a connection had when it closed. The last to close come first, so none moves to an earlier page.
+	askClosed = `{"auth":true,"subscriptions_detail":true,"state":1,"sort":"stop","limit":%d,"offset":%d}`
 	askOpen   = `{"auth":true,"subscriptions_detail":true,"limit":%d,"offset":%d}`
 )
 
-// census polls the servers for the account's connections, and notices a server that comes or goes.
-type census struct {
+// poller polls the servers for the account's connections, and notices a server that comes or goes.
+type poller struct {
 	answers   *nats.Subscription // nil if the watcher may not request CONNZ
 	servers   map[string]*member // keyed by server id, which changes at a restart
 	expected  int
@@ -35,35 +35,22 @@ type census struct {
 	request   int          // the number of the last request, which is the last token of its reply subject
 	direct    []*nats.Conn // a connection to each server; see askEach
 	askedEach bool
-	total     int // the highest connection count in the answers to that request
+	pages     map[string][]census.Connection // the answers to that request, by server id
 }
 
 type member struct {
 	name      string
 	since     time.Time // time of the server's first answer, by its own clock
+	polled    time.Time // the last close that an earlier poll has seen there
 	answered  int       // the last request that the server answered
 	fromStart bool      // true if the server answered the first request
 	missed    bool      // timed out; do not wait for it until it answers again
 }
 
-type connzAnswer struct {
-	Server struct{ ID, Name, Cluster string }
-	Data   *struct {
-		Now         time.Time
-		Total       int
-		Connections []struct {
-			Kind, Name string
-			Stop       *time.Time
-			User       string                             `json:"authorized_user"`
-			Subs       []struct{ Subject, Qgroup string } `json:"subscriptions_list_detail"`
-		}
-	}
-}
-
 // readClusters works out how many servers must answer at least, and whether the cluster's routes may hide subjects from the watcher. In a
 // cluster the default is 2, or the number of routes in a given configuration if that is greater.
 func (w *Watcher) readClusters(s *input.Input) {
-	c := &w.census
+	c := &w.poller
 	if c.cluster = w.nc.ConnectedClusterName(); c.cluster != "" {
 		c.expected = 2
 	}
@@ -84,39 +71,63 @@ func (w *Watcher) readClusters(s *input.Input) {
 	}
 }
 
-func (w *Watcher) startCensus() (err error) {
-	w.census.servers = map[string]*member{}
-	if w.self.may.CanPublish(connz).Allowed {
-		w.census.answers, err = w.nc.ChanSubscribe(w.inbox+".*", w.msgs)
+func (w *Watcher) startPolling() (err error) {
+	w.poller.servers = map[string]*member{}
+	if w.self.may.CanPublish(census.OwnConnections).Allowed {
+		w.poller.answers, err = w.nc.ChanSubscribe(w.inbox+".*", w.msgs)
 	}
 	return err
 }
 
 func (w *Watcher) poll() {
-	c := &w.census
+	c := &w.poller
 	if c.answers == nil {
 		return
 	}
 	c.polls++
-	for offset := 0; offset == 0 || offset < c.total; offset += pageSize {
-		w.broadcast(fmt.Appendf(nil, askOpen, pageSize, offset))
+	_, err := census.ReadPages(pageSize, func(offset int, _ []string) (map[string][]census.Connection, error) {
+		w.broadcast(fmt.Appendf(nil, askOpen, pageSize, offset)) // it records a silent server
+		return c.pages, nil
+	})
+	if err != nil {
+		w.gap(err.Error())
 	}
-	w.broadcast(fmt.Appendf(nil, askClosed, pageSize))
+	w.pollClosed()
+}
+
+// pollClosed reads the connections that have closed since the last poll.
+func (w *Watcher) pollClosed() {
+	c := &w.poller
+	latest := map[string]time.Time{}
+	for offset, more := 0, true; more; offset += pageSize {
+		w.broadcast(fmt.Appendf(nil, askClosed, pageSize, offset))
+		more = false
+		for id, page := range c.pages {
+			if offset == 0 && len(page) > 0 {
+				latest[id] = page[0].Stop
+			}
+			more = more || len(page) == pageSize && page[pageSize-1].Stop.After(c.servers[id].polled)
+		}
+	}
+	for id, stop := range latest {
+		c.servers[id].polled = stop
+	}
 }
 
 // broadcast sends a request to all servers, and waits for the servers that answered the previous request.
 func (w *Watcher) broadcast(body []byte) {
-	c := &w.census
-	c.request, c.total = c.request+1, 0
+	c := &w.poller
+	c.request++
+	c.pages = map[string][]census.Connection{}
 	reply := w.inbox + "." + strconv.Itoa(c.request)
-	if sysapi.Send(w.nc, connz, reply, body) != nil {
+	if sysapi.Send(w.nc, census.OwnConnections, reply, body) != nil {
 		w.gap(connectionLost)
 		return
 	}
 	askDirect := func() {
 		for _, nc := range c.direct {
 			named := sysapi.ToServer(nc.ConnectedServerName(), body)
-			_ = sysapi.Send(nc, connz, reply, named) // its server then counts as silent
+			_ = sysapi.Send(nc, census.OwnConnections, reply, named) // its server then counts as silent
 		}
 	}
 	askDirect()
@@ -145,7 +156,7 @@ func (w *Watcher) broadcast(body []byte) {
 
 // askEach connects to each server, so that it can be asked by name. After a reload, a request gets only the first of its answers.
 func (w *Watcher) askEach() {
-	w.census.askedEach = true
+	w.poller.askedEach = true
 	own, _ := url.Parse(w.nc.ConnectedUrl()) // nats.go has parsed it
 	for _, address := range w.nc.Servers() {
 		other, err := url.Parse(address)
@@ -156,12 +167,12 @@ func (w *Watcher) askEach() {
 		other.User = own.User
 		o.Url, o.Servers, o.AllowReconnect, o.ClosedCB, o.AsyncErrorCB = other.String(), nil, false, nil, func(*nats.Conn, *nats.Subscription, error) {}
 		if nc, err := o.Connect(); err == nil {
-			w.census.direct = append(w.census.direct, nc)
+			w.poller.direct = append(w.poller.direct, nc)
 		}
 	}
 }
 
-func (c *census) awaited() (names []string) {
+func (c *poller) awaited() (names []string) {
 	for _, s := range c.servers {
 		if !s.missed && s.answered < c.request {
 			names = append(names, s.name)
@@ -172,33 +183,37 @@ func (c *census) awaited() (names []string) {
 }
 
 func (w *Watcher) answered(m *nats.Msg) {
-	var a connzAnswer
+	var a census.Answer
 	request, err := strconv.Atoi(strings.TrimPrefix(m.Subject, w.inbox+"."))
 	if err != nil || json.Unmarshal(sysapi.Body(m), &a) != nil || a.Data == nil {
 		return // the server then counts as silent
 	}
-	c := &w.census
+	page, now, err := a.Page()
+	if err != nil {
+		return // likewise
+	}
+	c := &w.poller
 	if c.cluster = cmp.Or(c.cluster, a.Server.Cluster); a.Server.Cluster != "" && a.Server.Cluster != c.cluster {
 		w.stopTaps(gateways)
 	}
 	s := c.servers[a.Server.ID]
 	if s == nil {
-		s = &member{name: a.Server.Name, since: a.Data.Now}
+		s = &member{name: a.Server.Name, since: now, polled: now}
 		c.servers[a.Server.ID] = s
 	}
 	s.answered, s.missed, s.fromStart = max(s.answered, request), false, s.fromStart || request == 1
 	if request == c.request {
-		c.total = max(c.total, a.Data.Total)
+		c.pages[a.Server.ID] = page
 	}
-	for _, conn := range a.Data.Connections {
+	for _, conn := range page {
 		switch {
-		case conn.Name == w.nc.Opts.Name, conn.Stop != nil && conn.Stop.Before(s.since):
-		case conn.Kind == "Leafnode":
+		case conn.Client == w.nc.Opts.Name, !conn.Stop.IsZero() && conn.Stop.Before(s.since):
+		case conn.Kind == census.LeafNode:
 			w.gap("a leaf node is connected, which may hide messages")
 			w.stopTaps(perhapsGateways)
 		default:
-			for _, sub := range conn.Subs {
-				w.grants.subscribed(conn.User, sub.Subject, sub.Qgroup)
+			for _, sub := range conn.Subscriptions {
+				w.grants.subscribed(conn.User, sub.Subject, sub.Queue)
 			}
 		}
 	}
@@ -206,7 +221,7 @@ func (w *Watcher) answered(m *nats.Msg) {
 
 // countServers records a gap in the watch for servers that were unreachable at the start, or for the whole watch.
 func (w *Watcher) countServers() {
-	c := &w.census
+	c := &w.poller
 	for _, id := range slices.Sorted(maps.Keys(c.servers)) {
 		if s := c.servers[id]; !s.fromStart {
 			w.gap("server " + s.name + " joined during the watch")
@@ -217,7 +232,7 @@ func (w *Watcher) countServers() {
 	}
 }
 
-func (c *census) names() []string {
+func (c *poller) names() []string {
 	names := []string{}
 	for _, s := range c.servers {
 		names = append(names, s.name)

@@ -24,7 +24,7 @@ const gatewayTime = 2 * time.Second
 
 // findGateways asks all servers for their cluster name before the watcher subscribes. A server with a gateway always has a cluster name.
 func (w *Watcher) findGateways() {
-	c := &w.census
+	c := &w.poller
 	if c.answers != nil {
 		w.broadcast(fmt.Appendf(nil, askOpen, pageSize, 0))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -70,11 +71,11 @@ func (r *Report) Count(by UsedBy) (n int) {
 	return n
 }
 
-const noCensus = "the watcher got no answer to " + connz
+const noCensus = "the watcher got no answer to " + census.OwnConnections
 
 func (w *Watcher) report(watched time.Duration) *Report {
 	r := &Report{Schema: "cotalctl/unused/v1", Account: w.Account(), Seconds: watched.Round(time.Millisecond).Seconds(),
-		Servers: w.census.names(), Polls: w.census.polls, Grants: []*Grant{}, Partial: append(append([]string{}, w.gaps...), w.partial...)}
+		Servers: w.poller.names(), Polls: w.poller.polls, Grants: []*Grant{}, Partial: append(append([]string{}, w.gaps...), w.partial...)}
 	if len(r.Servers) == 0 {
 		r.Partial = append(r.Partial, noCensus)
 	}
@@ -135,10 +136,10 @@ func (w *Watcher) useOf(e *entry) Use {
 		return Use{By: Somebody, Users: e.sharedBy}
 	case e.blind != "":
 		return Use{By: NotKnown, Why: e.blind}
-	case e.Dir == subject.Sub && len(w.census.servers) == 0:
+	case e.Dir == subject.Sub && len(w.poller.servers) == 0:
 		return Use{By: NotKnown, Why: "subscriptions could not be listed"}
 	case e.Dir == subject.Sub:
-		return Use{By: NotKnown, Why: "not seen in " + textfmt.Count(w.census.polls, "poll")}
+		return Use{By: NotKnown, Why: "not seen in " + textfmt.Count(w.poller.polls, "poll")}
 	case len(w.gaps) > 0:
 		return Use{By: NotKnown, Why: "not seen, but " + w.gaps[0]}
 	}

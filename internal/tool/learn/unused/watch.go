@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -44,7 +45,7 @@ type Watcher struct {
 	self    identity
 	grants  *grants
 	taps    map[*nats.Subscription]*tap
-	census  census
+	poller  poller
 	partial []string
 
 	inboxes table  // the inboxes on which clients may receive pulled messages
@@ -81,7 +82,7 @@ func uniqueToken() string { return nats.NewInbox()[len(nats.InboxPrefix):] }
 func (w *Watcher) start(ctx context.Context, s *input.Input) (err error) {
 	if w.self, err = w.identify(ctx); err != nil {
 		return exit.Failed(fmt.Errorf("cannot find out the watcher's account and permissions: %w", cmp.Or(w.nc.LastError(), err)),
-			`watch as a user that may subscribe to ">" and publish `+whoami.Subject+" and "+connz)
+			`watch as a user that may subscribe to ">" and publish `+whoami.Subject+" and "+census.OwnConnections)
 	}
 	if !slices.ContainsFunc(s.Users, w.inAccount) {
 		return w.wrongAccount(s)
@@ -89,7 +90,7 @@ func (w *Watcher) start(ctx context.Context, s *input.Input) (err error) {
 	w.grants, w.inbox = newGrants(s, w.inAccount), w.nc.NewInbox()
 	w.readClusters(s)
 	w.findInboxes(s)
-	if err = w.startCensus(); err == nil {
+	if err = w.startPolling(); err == nil {
 		w.findGateways()
 		err = cmp.Or(w.subscribe(), w.nc.FlushTimeout(w.opts.Timeout), w.nc.LastError())
 	}
@@ -136,6 +137,7 @@ func (w *Watcher) Run(ctx context.Context, ticks, end <-chan time.Time) *Report 
 			w.partial = append(w.partial, "the watch was interrupted")
 			return w.finish()
 		case <-w.closed:
+			w.gap("the watch ended early: " + lasting.Closed(w.nc).Error())
 			return w.finish()
 		case <-end:
 			return w.finish()
@@ -171,7 +173,7 @@ func (w *Watcher) finish() *Report {
 	if w.nc.Stats().Reconnects > 0 {
 		w.gap(connectionLost)
 	}
-	for _, nc := range append(w.census.direct, w.nc) {
+	for _, nc := range append(w.poller.direct, w.nc) {
 		nc.Close()
 	}
 	<-w.closed // wait for the last callback
@@ -195,7 +197,7 @@ func (w *Watcher) drain() {
 }
 
 func (w *Watcher) receive(m *nats.Msg) {
-	if m.Sub == w.census.answers {
+	if m.Sub == w.poller.answers {
 		w.answered(m)
 	} else if t := w.taps[m.Sub]; t != nil {
 		w.published(t, m)

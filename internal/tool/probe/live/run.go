@@ -66,6 +66,7 @@ func (r Run) on(ctx context.Context, server string, u *probe.User, ops []probe.O
 	case u.Profile == nil:
 		u.Expected = (*known)[0]
 	}
+	u.Expected.Release = c.Release()
 	if server = connect.Redacted(server); len(r.Servers) == 1 {
 		server = ""
 	}

@@ -38,6 +38,9 @@ type Conn struct {
 	refuses bool     // the server was seen to refuse the reserved reply
 }
 
+// Release returns the version of the server.
+func (c *Conn) Release() string { return c.raw.Info.Version }
+
 func (c *Conn) Close() {
 	c.stop()
 	c.raw.Close()

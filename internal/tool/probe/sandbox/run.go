@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/raw"
@@ -54,6 +56,7 @@ func Run(ctx context.Context, plan *probe.Plan, report *probe.Report, o Options)
 }
 
 func (r *run) user(u *probe.User) error {
+	u.Expected.Release = server.VERSION
 	if !u.Profile.ConnectsVia(contract.ViaStandard) {
 		r.report.Omit("the profile's connection type; its permissions were tried with an ordinary client", u.Name)
 	}
