@@ -1,12 +1,14 @@
 package checks
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 var expiryChecks = []*Check{{
@@ -25,9 +27,10 @@ var expiryChecks = []*Check{{
 		"expires last counts. The operator's expiry is a note if the servers are known to ignore it.",
 }, {
 	Code: "A122", Severity: Note, Title: "the server's version has known security holes", Cite: fact("versions"), Estate: knownHoles,
-	Why:    "Such a server enforces less than the permissions say. No permission closes all of these holes.",
-	Fix:    "upgrade the servers to " + serverfacts.Hardened() + " or newer",
-	Limits: "It needs `--server-version`, or running servers. The other checks do not follow a reply subject into the JetStream API.",
+	Why: "Such a server enforces less than the permissions say. No permission closes all of these holes.",
+	Fix: "upgrade the servers to " + serverfacts.Hardened() + " or newer",
+	Limits: "Without `--server-version` or running servers, only the holes in subscribe denies are named. The other checks take a deny to " +
+		"work, and do not follow a reply subject into the JetStream API.",
 }}
 
 func (ctx *Context) expiring(list expiry.List) (hits []Hit) {
@@ -44,10 +47,24 @@ func (ctx *Context) expiring(list expiry.List) (hits []Hit) {
 	return hits
 }
 
+// knownHoles lists the holes of each known version. Without one, it names those that would undo a deny of the input.
 func knownHoles(ctx *Context) (hits []Hit) {
-	for _, version := range ctx.Versions {
-		holes := slice.Map(serverfacts.Holes(version), func(f *serverfacts.Fact) string { return f.Text })
-		hits = append(hits, when(len(holes) > 0, Hit{Subject: "nats-server " + version, Says: strings.Join(holes, "; ")})...)
+	texts := func(facts []*serverfacts.Fact) string {
+		return strings.Join(slice.Map(facts, func(f *serverfacts.Fact) string { return f.Text }), "; ")
 	}
-	return hits
+	for _, version := range ctx.Versions {
+		holes := serverfacts.Holes(version)
+		hits = append(hits, when(len(holes) > 0, Hit{Subject: "nats-server " + version, Says: texts(holes)})...)
+	}
+	if len(ctx.Versions) > 0 || !slices.ContainsFunc(ctx.Estate.Users, reliesOnFilter) {
+		return hits
+	}
+	ofDenies := []*serverfacts.Fact{serverfacts.IgnoresQueueDenies, serverfacts.MissesOverlappingDenies, serverfacts.QueueDenyCancelsDeny}
+	return []Hit{{Subject: "nats-server", Says: "its version is not known, and subscribe denies need a recent one; on some supported servers, " + texts(ofDenies),
+		Fix: "name the version with --server-version"}}
+}
+
+// reliesOnFilter reports whether a user has a subscribe deny that a wider subscription may meet, so that the server must filter deliveries.
+func reliesOnFilter(u *inventory.User) bool {
+	return u.May != nil && slices.ContainsFunc(u.May.Sub.Deny, func(e subject.Entry) bool { return e.Pattern != ">" || e.Queue != "" })
 }
