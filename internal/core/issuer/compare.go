@@ -25,6 +25,9 @@ type Expected struct {
 	Earlier func() []Version // the versions that can still be read; may be nil
 	Now     time.Time
 	Reach   string // flags for the commands in hints
+	// changing means that the run brings a contract into force. It does not deploy the rules of the logins file, so those are only advice.
+	changing bool
+	checking bool // the run is the doctor's
 
 	Callout  string   // the instances' account, as the servers name it
 	Accounts []string // those of the logins
@@ -148,17 +151,21 @@ func (c *comparison) compareFiles(in instance) {
 	if c.Logins == nil {
 		deploy = "give all instances the same logins file"
 	}
+	kind := Lags
 	compare := func(what, wanted, hint string, of func(instance) string) {
 		disagrees := func(other instance) bool { return of(other) != "" && of(other) != of(in) }
 		switch {
 		case of(in) == "" || of(in) == wanted:
 		case wanted != "":
-			c.about(in, Lags, "has other "+what+" than "+want.File, hint)
+			c.about(in, kind, "has other "+what+" than "+want.File, hint)
 		case !in.Plane && slices.ContainsFunc(c.all, disagrees):
 			c.about(in, Lags, "has other "+what+" than another instance", hint)
 		}
 	}
 	compare("revoked names", want.Revoked, deploy, func(in instance) string { return in.Logins.Revoked })
+	if c.changing {
+		kind = Advice
+	}
 	compare("rules or identity providers", want.Rules, deploy, func(in instance) string { return in.Logins.Rules })
 	compare("certificates or key sets", want.Trust, deploy+", and the files that it names", func(in instance) string { return in.Logins.Trust })
 	const restart = "restart it with the current " + calloutkeys.KeysFile
@@ -246,6 +253,8 @@ func (c *comparison) judgeAll() {
 		if c.Logins.Trust == "" {
 			c.add(Unchecked, "the callout's certificates and key sets are compared only between its instances", "put those that "+c.Logins.File+" names here")
 		}
+	case c.unread != nil && c.changing:
+		c.add(Advice, "no instance can load the logins file: "+c.unread.Error(), "correct it; cotalctl callout check tries it")
 	case c.unread != nil:
 		c.add(Lags, "no instance can load the logins file: "+c.unread.Error(), "correct it; cotalctl callout check tries it")
 	default:

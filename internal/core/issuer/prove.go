@@ -93,6 +93,7 @@ func (e Expected) Inspect(ctx context.Context, list Lister, limit time.Duration,
 // Prove ends a run that has brought a contract into force in place of old, which may be nil. It fails while an instance lags. That one is
 // down does not make the run fail: its next login gets the contract.
 func (e Expected) Prove(ctx context.Context, list Lister, limit time.Duration, old *contract.Contract) ([]Finding, error) {
+	e.changing = !e.checking
 	what := "contract"
 	if e.Policy {
 		what = "policy"
@@ -119,6 +120,7 @@ func (e Expected) Conclude(req target.Request, at target.State, plan *apply.Plan
 	e.Contract = req.Policy
 	e.Space = req.Policy.Name
 	e.Now = req.Now()
+	e.checking = req.Checking
 	limit := req.Timeout
 	if req.PlanOnly {
 		limit = 0

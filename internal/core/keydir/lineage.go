@@ -29,6 +29,11 @@ func Stamp(d *Dir, space string, b *Bundle) error {
 	return nil
 }
 
+const sharedStamp = "shared"
+
+// StampShared is [Stamp] for a shared state, of which each run has another copy.
+func StampShared(b *Bundle) { b.Files[originFile] = []byte(sharedStamp) }
+
 // Lineage says how the version of a space in a directory relates to that in a backup.
 type Lineage struct {
 	Own *Bundle // the directory's
@@ -36,6 +41,7 @@ type Lineage struct {
 	Ahead, Behind bool // the directory has a revision of an account that the backup lacks, and the reverse
 	Lacks         bool // the backup has a credential or a revocation that the directory lacks
 	Copy          bool // another directory has made the backup
+	OfShared      bool // a shared state has made it
 	Unstamped     bool // the backup does not say which
 }
 
@@ -48,7 +54,8 @@ func Compare(d *Dir, space string, b *Bundle, now time.Time) (l Lineage, err err
 	l.Behind = b.hasRevisionBeyond(l.Own)
 	stamp := string(b.Files[originFile])
 	l.Unstamped = stamp == ""
-	l.Copy = !l.Unstamped && stamp != files.Stamp(d.join(filepath.Join("spaces", space, originFile)))
+	l.OfShared = stamp == sharedStamp
+	l.Copy = !l.Unstamped && !l.OfShared && stamp != files.Stamp(d.join(filepath.Join("spaces", space, originFile)))
 	known := latestOf(l.Own.Credentials(now))
 	l.Lacks = slices.ContainsFunc(b.Credentials(now), func(i Issued) bool { return !known.covers(i) })
 	for id, token := range b.Accounts {

@@ -45,10 +45,17 @@ func (f *Files) follow() {
 	differs := slices.IndexFunc(besideLink.list[1:], func(other File) bool {
 		return !slices.ContainsFunc(f.list, func(own File) bool { return own.Name == other.Name && bytes.Equal(own.Data, other.Data) })
 	})
+	mirrors := slices.ContainsFunc(besideLink.list[1:], func(other File) bool {
+		return slices.ContainsFunc(f.list[1:], func(own File) bool { return own.Name == other.Name })
+	})
 	switch {
 	case differs < 0:
 	case len(f.list) == 1:
 		*f = *besideLink
+	case !mirrors: // the two folders have nothing in common
+		f.warnings = append(f.warnings, &problem.Problem{Pos: include.Pos(),
+			What: "the policy is a link, so " + besideLink.list[1+differs].Name + " beside it is left out",
+			Hint: "if it belongs to the policy, move it beside the link's target"})
 	default:
 		f.refuse(include, "the policy is a link, and the files beside it differ from those beside its target, as "+besideLink.list[1+differs].Name+" does",
 			"put a copy in place of the link, or name its target")

@@ -19,11 +19,18 @@ import (
 // mostSearched bounds the entries of the policy's folder that [CheckLeftOut] looks at.
 const mostSearched = 20 * maxFiles
 
+// isStruckOut reports whether a file's own name was taken out of include, and no pattern came in its place. That is no slip.
+func isStruckOut(name string, before, after []string) bool {
+	isNew := func(pattern string) bool { return !slices.Contains(before, pattern) }
+	return slices.Contains(before, name) && !slices.Contains(after, name) && !slices.ContainsFunc(after, isNew)
+}
+
 // CheckLeftOut fails if a file of the applied policy is still in the folder, also under the other ending or in another subfolder, but is no
 // longer included. That would remove what only this file declares.
 func CheckLeftOut(applied, next *Files) error {
 	included := slice.Group(next.list, func(f File) string { return f.Name })
 	lost := slice.Filter(applied.list[1:], func(f File) bool { return included[f.Name] == nil && next.lacksAny(f, f) != "" })
+	lost = slices.DeleteFunc(lost, func(f File) bool { return isStruckOut(f.Name, Patterns(applied), Patterns(next)) })
 	main, isFile := ownPath(next.list[0].Path)
 	main = cmp.Or(next.home, main)
 	replaced := filepath.Base(main) != applied.list[0].Name && !next.list[0].Root.Has(KeyInclude) // by another policy in one file

@@ -56,6 +56,17 @@ func (s *Session) HoldsNone(ctx context.Context, account, stream string, subject
 	return err == nil && !slices.ContainsFunc(subjects, func(p string) bool { return !c.lister(stream).Lacks(ctx, p) })
 }
 
+// HoldsOnly reports whether each of some patterns is known to match no stored subject beyond one of the narrower ones.
+func (s *Session) HoldsOnly(ctx context.Context, account, stream string, subjects, narrower []string) bool {
+	c, err := s.observer(ctx, account)
+	exceeds := func(wide string) bool {
+		return !slices.ContainsFunc(narrower, func(part string) bool {
+			return subject.Covers(subject.Pattern(wide), subject.Pattern(part)) && c.lister(stream).MatchAsMany(ctx, part, wide)
+		})
+	}
+	return err == nil && !slices.ContainsFunc(subjects, exceeds)
+}
+
 func (c *Conn) lister(stream string) jsapi.Lister {
 	return jsapi.Lister{Conn: c.nc, Info: func(ctx context.Context, body, answer any) error {
 		return c.api(ctx, "STREAM.INFO."+stream, body, answer)

@@ -242,7 +242,9 @@ func (s *Space) bundle(streams Inventory) (*keydir.Bundle, []backup.Account, err
 	if filepath.IsAbs(b.Info.Contract) {
 		err = s.addContract(b)
 	}
-	if err == nil && !s.req.Shared { // each run has another copy of a shared state
+	if s.req.Shared {
+		keydir.StampShared(b)
+	} else if err == nil {
 		err = keydir.Stamp(s.dir, s.name, b)
 	}
 	return b, listed, err

@@ -44,7 +44,12 @@ func (i *importer) chooseLeader() error {
 	case l.Behind || l.Lacks:
 		i.noteUnsigned("directory", l.Own, i.Bundle)
 	}
-	mayBeCopy := l.Copy || l.Unstamped && !i.req.Shared
+	unstamped := l.Unstamped && !i.req.Shared
+	mayBeCopy := l.Copy || l.OfShared && !i.req.Shared || unstamped && i.dir.CopiedFrom() != ""
+	if unstamped && !mayBeCopy {
+		fmt.Fprintln(i.env.Notes, "cotalctl: warning: this backup does not say which directory has made it; if that was another one, "+
+			"its later credentials are not on record here, and revoke NAME misses them")
+	}
 	i.note.Partial = i.note.Partial || l.Behind || l.Lacks || mayBeCopy
 	return cmp.Or(err, l.Own.CheckJoin(i.Bundle, now))
 }

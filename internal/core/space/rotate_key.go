@@ -2,6 +2,7 @@ package space
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -251,10 +252,17 @@ type Delivered struct {
 // addDelivered refuses to remove the key of a file that works. A run of apply renews only the files of its own folder.
 func (s *Space) addDelivered(k *keyRotation, act *provision.Action, abandon bool, delivered []Delivered) {
 	var held []Delivered
+	place := func(file Delivered) [2]string { return [2]string{filepath.Dir(file.Path), file.User} }
+	renewed := map[[2]string]bool{}
+	for _, file := range delivered {
+		renewed[place(file)] = renewed[place(file)] || file.Issuer != k.rotation.Old
+	}
 	for _, file := range delivered {
 		works := file.Expires >= s.env.Now().Unix() && !jwtplan.IsRevoked(k.account.Claims.Revocations, file.Issued)
 		if works && file.Issuer == k.rotation.Old {
-			held = append(held, file)
+			if !renewed[place(file)] { // otherwise it is a saved copy
+				held = append(held, file)
+			}
 			act.Diff = append(act.Diff, "invalidates the file "+show.Path(file.Path))
 		}
 	}

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,12 +10,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // readName returns the name of the login that an argument stands for. As for cotalctl revoke, the argument is a name, or has the person's id
 // in place of its encoding.
-func (s *Session) readName(arg string, connected []Identity) (string, error) {
+func (s *Session) readName(ctx context.Context, arg string, connected []Identity) (string, error) {
 	var readings []string
 	if slices.ContainsFunc(s.Rules.Granting(), func(r *login.Rule) bool { return r.Produces(arg) }) {
 		readings = append(readings, arg)
@@ -41,11 +43,24 @@ func (s *Session) readName(arg string, connected []Identity) (string, error) {
 	if readings[0] == arg && isName && !s.isKnown(readings[1], connected) {
 		return arg, nil
 	}
+	if readings[0] == arg && !s.lacksEntry(ctx, arg, connected) && s.lacksEntry(ctx, readings[1], connected) {
+		return arg, nil
+	}
 	hint := "for the person with this id, write " + show.Word(readings[1])
 	if decodes && id != "" {
 		hint += "; for the other, write " + show.Word(head+id)
 	}
 	return "", exit.Usage(fmt.Errorf("%q is the name of one user and the id of another; nobody was revoked", arg), hint)
+}
+
+// lacksEntry reports whether a name is known to have none of the entries that its rules require, so that it cannot log in.
+func (s *Session) lacksEntry(ctx context.Context, name string, connected []Identity) bool {
+	refs, err := s.rowsOf(&Revocation{Name: name}, connected)
+	if err != nil || len(refs) == 0 {
+		return false
+	}
+	reader, err := s.connectReader(ctx)
+	return err == nil && s.checkKnown(ctx, rows.New(reader), name, refs, connected) != nil
 }
 
 // isKnown reports whether a login has a name now, or a static bearer would get it.

@@ -37,7 +37,7 @@ func TestReadName(t *testing.T) {
   rules: [{id: WEB, issuer: sso, profile: web, params: {user: "` + c.template + `"}}]}`
 		s := &Session{Config: Config{Rules: must.Get(loader.Parse("logins.yaml", []byte(text), loader.Options{Loaded: shop}))}}
 		s.bearerNames = s.nameBearers
-		got, err := s.readName(c.arg, []Identity{{Name: c.connected, Kind: kindLogin}})
+		got, err := s.readName(t.Context(), c.arg, []Identity{{Name: c.connected, Kind: kindLogin}})
 		if diff := cmp.Diff(c.want, got); diff != "" || (err != nil) != (c.want == refused) {
 			t.Errorf("%s under %s: %v (-want +got):\n%s", c.arg, c.template, err, diff)
 		}

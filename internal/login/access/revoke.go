@@ -135,7 +135,7 @@ func (s *Session) revokeByPlane(ctx context.Context, r *Revocation, refs []login
 
 func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, before []Identity) (err error) {
 	if r.Name != "" {
-		if r.Name, err = s.readName(r.Name, before); err != nil {
+		if r.Name, err = s.readName(ctx, r.Name, before); err != nil {
 			return err
 		}
 	}

@@ -69,7 +69,14 @@ func checkRevoked(at target.State, next *contract.Contract, path string, text []
 		if was == nil || is == nil || strings.Count(name, ".") != len(was.Tags) {
 			continue
 		}
-		if after.Of(listed) != is.Name || len(is.Tags) != len(was.Tags) {
+		renamed := after.Of(listed) != is.Name || len(is.Tags) != len(was.Tags)
+		relists := func(other string) bool {
+			parts := strings.Split(other, ".")
+			lacks := func(value string) bool { return !slices.Contains(parts[1:], value) }
+			hasNewForm := after.Of(parts[0]) == is.Name && len(parts[1:]) == len(is.Tags)
+			return hasNewForm && !slices.ContainsFunc(strings.Split(name, ".")[1:], lacks)
+		}
+		if renamed && !slices.ContainsFunc(logins.Names, relists) {
 			form := strings.Join(append([]string{is.Name}, slice.Map(is.Tags, strings.ToUpper)...), ".")
 			return exit.Refused(fmt.Errorf("the revoked %s would log in again under another name; nothing was changed", name),
 				"write it as "+form+" under revoked in "+logins.File)

@@ -118,6 +118,13 @@ func (l Lister) Lacks(ctx context.Context, filter string) bool {
 	return err == nil && head.Total == 0
 }
 
+// MatchAsMany reports whether two filters are known to match as many subjects. It asks for no list.
+func (l Lister) MatchAsMany(ctx context.Context, narrow, wide string) bool {
+	part, errPart := l.page(ctx, narrow, math.MaxInt32)
+	whole, errWhole := l.page(ctx, wide, math.MaxInt32)
+	return errPart == nil && errWhole == nil && part.Total == whole.Total
+}
+
 // InParts is [Lister.FewSubjects] for each of some filters, for a caller whose whole list is too large. It leaves out a part that is too.
 func (l Lister) InParts(ctx context.Context, filters []string) (map[string]uint64, error) {
 	const atOnce = 32

@@ -16,7 +16,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
@@ -74,7 +73,7 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 			return nil, err
 		}
 	}
-	if err := checkLeftOut(into, req.Policy); err != nil {
+	if err := checkLeftOut(into, *req); err != nil {
 		return nil, err
 	}
 	err := rollout.Check(req, a.Adopt)
@@ -113,16 +112,22 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 	return plan, cmp.Or(err, a.handOut(delivery, *req, string(asked)))
 }
 
-// checkLeftOut refuses a policy from which an included file has dropped out by a slip.
-func checkLeftOut(into target.Target, policy *contract.Contract) error {
+// checkLeftOut refuses a policy from which an included file has dropped out by a slip, if that revokes a listed user.
+func checkLeftOut(into target.Target, req target.Request) error {
+	policy := req.Policy
 	text, _ := target.State{Home: into.Home(), Policy: policy.Name}.AppliedText() // the plan reports the error
 	files := policyfiles.Of(policy)
 	if !policyfiles.IsStored(text) || bytes.Equal(text, policyfiles.Text(files)) {
 		return nil
 	}
-	if err := policyfiles.CheckLeftOut(policyfiles.Parse(policy.Name, text), files); err != nil {
+	err := policyfiles.CheckLeftOut(policyfiles.Parse(policy.Name, text), files)
+	if err == nil {
+		return nil
+	}
+	if rollout.DropsUsers(into, req) {
 		return exit.Refused(err, "")
 	}
+	fmt.Fprintf(req.Notes, "cotalctl: warning: %s\n", err)
 	return nil
 }
 

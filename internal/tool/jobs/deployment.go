@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -115,7 +117,7 @@ func (d *deployment) checkout(req target.Request, v versions) state.Checkout {
 	c := state.Checkout{Text: req.Text, Replace: req.Replace, Strict: d.job.Work.State != nil, Undoes: v.undoes}
 	c.Same = bytes.Equal(policyfiles.Plain(req.Text), policyfiles.Plain(d.applied))
 	c.Reverts = func() bool { return contract.EnvironmentOf(req.Policy) != "" && d.records.Reverts(req.Policy) }
-	c.MovesUsers = func() bool { return v.movesUsers(d.was.Undone) }
+	c.AddsUsers = func() bool { return v.addsUsers(d.was.Undone) }
 	if d.job.InFile {
 		c.File = d.job.File
 	}
@@ -229,6 +231,11 @@ func (r recorded) wouldLoop() bool {
 	return onlyLater && !r.Plan().Applied && state.IsTracked(r.req.Context, d.records.Path(target.DeploymentFile))
 }
 
+// hasEffect is false for a contract that differs from the one in force only in its text, such as by a comment.
+func hasEffect(change *space.Change) bool {
+	return change.Plan.Pending() > 0 || slices.ContainsFunc(change.Assessed.Items, func(item apply.Item) bool { return item.Effect != apply.Note })
+}
+
 // Provisioning plans provision space, with the same record and check as for a policy.
 func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, error) {
 	from := s.Source()
@@ -240,7 +247,11 @@ func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, er
 		return nil, err
 	}
 	checkout := state.Checkout{File: from.Path, Text: from.Policy, Texts: from.Texts, Same: from.InForce, Replace: c.Replace}
-	checkout.Undoes = func(func(string) []byte) bool { return true }
+	plan := sync.OnceValues(s.Provision)
+	checkout.Undoes = func(func(string) []byte) bool {
+		change, err := plan()
+		return err != nil || hasEffect(change)
+	}
 	var doubt string
 	record.Commit, doubt, err = checkout.Follow(env.Context, record.Commit)
 	if err != nil && CodeOf(err) == exit.CodeFindings {
@@ -249,7 +260,7 @@ func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, er
 	if err := unlessPlanned(err, c.PlanOnly, env.Notes); err != nil {
 		return nil, err
 	}
-	change, err := s.Provision()
+	change, err := plan()
 	if err != nil || record.Commit.ID == "" {
 		return change, err
 	}

@@ -65,10 +65,11 @@ func (v versions) undoes(atFork func(name string) []byte) bool {
 	return slices.ContainsFunc(sorted.Keys(back), func(digest string) bool { return v.changes()[digest] != "" })
 }
 
-// movesUsers reports whether the run adds or removes a user, apart from some changes.
-func (v versions) movesUsers(except []string) bool {
+// addsUsers reports whether the run adds a user, apart from some changes.
+func (v versions) addsUsers(except []string) bool {
 	for digest, line := range v.changes() {
-		if _, excepted := slices.BinarySearch(except, digest); !excepted && strings.Fields(line)[1] == apply.KindUser {
+		_, excepted := slices.BinarySearch(except, digest)
+		if !excepted && strings.HasPrefix(line, apply.Add+" "+apply.KindUser+" ") {
 			return true
 		}
 	}

@@ -28,8 +28,8 @@ type Checkout struct {
 	Strict bool
 	// Reverts reports whether it says the same as the version before the applied one, as after a commit for another environment. It may be nil.
 	Reverts func() bool
-	// MovesUsers reports whether it adds or removes a user, other than one of a change that --previous has undone. It may be nil.
-	MovesUsers func() bool
+	// AddsUsers reports whether it adds a user, other than one of a change that --previous has undone. It may be nil.
+	AddsUsers func() bool
 	// Undoes reports whether it takes back a change that came with a commit which it lacks. atFork reads a file, by its name or "" for
 	// the main one, as it was when the two histories parted; the text is nil if that is unknown. If atFork is nil, any change counts.
 	Undoes func(atFork func(name string) []byte) bool
@@ -146,7 +146,7 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 	case returns && p.Strict:
 		return was, "", refuseFile(p.File, errors.New("was replaced by --previous, --as-found or --replace, and has not changed since"),
 			"commit the policy that should be in force")
-	case returns && unchanged && p.MovesUsers != nil && p.MovesUsers():
+	case returns && unchanged && p.AddsUsers != nil && p.AddsUsers():
 		return was, "", refuseFile(p.File, fmt.Errorf("%w: a version with other users was applied without a commit", target.ErrOutdated),
 			"pull, or commit the policy that should be in force")
 	case returns:
@@ -194,9 +194,28 @@ func (p position) compare(was target.Commit) (follows, unchanged bool) {
 	if has := p.has(was.ID); has || p.shallow { // in a shallow clone, every commit seems to have touched the policy
 		return has, was.Departed && (p.shallow || p.precedes(p.id, was.ID)) && p.textAt(p.ctx, "HEAD") == was.Text
 	}
+	if !p.Strict && p.hasAmendmentOf(was.ID) {
+		return true, false
+	}
 	commits, _ := p.bringing(p.ctx, was.Text, was.At) // without a history it does not follow
 	replaces := func(id string) bool { return !slices.Contains(was.Earlier, id) }
 	return slices.ContainsFunc(commits, replaces), p.textAt(p.ctx, "HEAD") == was.Text
+}
+
+// hasAmendmentOf reports whether git commit --amend has replaced a commit by one that the checkout has. Only the clone that did so knows it.
+func (p position) hasAmendmentOf(commit string) bool {
+	const most = "256"
+	reflog, _ := p.git("log", "--walk-reflogs", "--max-count="+most, "--format=%H %gs", "HEAD") // a clone may keep none
+	latest := commit
+	before := ""
+	for _, line := range slices.Backward(strings.Split(reflog, "\n")) {
+		id, action, _ := strings.Cut(line, " ")
+		if before == latest && strings.HasPrefix(action, "commit (amend):") {
+			latest = id
+		}
+		before = id
+	}
+	return latest != commit && p.has(latest)
 }
 
 func (p position) has(commit string) bool {

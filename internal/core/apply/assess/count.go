@@ -68,7 +68,7 @@ func (s contents) stored(filters, others []subject.Pattern) (n Amount) {
 		return n
 	}
 	if s.subjects() == nil {
-		if s.ask(Question{Place: s.Place, About: Holds, Subjects: spaced(s.families(filters, others))}).None {
+		if s.ask(Question{Place: s.Place, About: Holds, Subjects: spaced(s.families(filters, others)), Except: spaced(others)}).None {
 			return n
 		}
 		return Amount{N: s.Messages, Bound: true}

@@ -40,7 +40,8 @@ func (s contents) ofSettings(revertible bool) (items []apply.Item) {
 			items = append(items, s.ofLimit(c, "the new "+c.Field))
 		case c.Field == "subjects" && s.Ownership == jsplan.Adopted:
 			if lost := resources.Uncovered(s.Actual.Patterns(c.Field), s.Declared.Patterns(c.Field)); lost != "" {
-				items = append(items, s.item(true, c, "would no longer store all of "+string(lost)))
+				used := s.Last > 0 // one that has never stored a message may be a contract's own, which it has dropped and declares again
+				items = append(items, s.item(revertible || used, c, "would no longer store all of "+string(lost)))
 			}
 		}
 	}

@@ -70,6 +70,7 @@ type Question struct {
 	Since    time.Time // for FirstSince
 	After    uint64    // for HoldsAfter, a sequence
 	Subjects string    // for Holds and HoldsAfter, patterns with spaces between them
+	Except   string    // for Holds, the patterns whose messages do not count
 }
 
 // Topic is what a [Question] is about.

@@ -68,10 +68,17 @@ func (r *planner) planCatchUp(l *login) {
 		if l.Old != nil {
 			l.Old.Ends = 0 // its clients get their time anew
 		}
+	case revoked && !r.isDelivered():
+		r.say(apply.Look, apply.Note, l.User, "its file in "+show.Name(string(r.Out))+" has a login that was replaced: copy the new one there, or delete it")
 	case revoked:
 		r.stranded = append(r.stranded, l.User)
 		r.say(apply.Look, apply.Unmet, l.User, "its file in "+show.Name(string(r.Out))+" has a login that was replaced")
 	}
+}
+
+// isDelivered reports whether the run hands the files of its folder on, so that a replaced login would reach a client.
+func (r *planner) isDelivered() bool {
+	return r.Manifests != nil && slices.ContainsFunc(r.Manifests(""), func(m target.Manifest) bool { return m.Rewritten })
 }
 
 // noteElsewhere says where a file is that this run's folder lacks. It is not copied, because each folder may be for other users.

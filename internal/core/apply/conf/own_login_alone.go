@@ -22,7 +22,7 @@ func (r *planner) rewriteOwnLogins() (err error) {
 		return err
 	}
 	return target.InTurn(r.read, r.readRecord, r.catchUp, r.keepLeftAccounts, r.chooseAccounts, r.review, r.findServers,
-		r.chooseOwnLogin, r.draftUnchanged, r.planChange, r.writeChange, r.reload)
+		r.chooseOwnLogin, r.draftUnchanged, r.planChange, r.checkCaughtUp, r.writeChange, r.reload)
 }
 
 // draftUnchanged drafts the lines that are between the marks, without apply's own logins.

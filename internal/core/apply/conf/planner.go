@@ -16,6 +16,7 @@ import (
 // planner compares a policy with a configuration and its servers, and fills in a rollout. Its own fields end with the plan.
 type planner struct {
 	*rollout
+	ahead   *server          // it has loaded a run that the files lack
 	inside  map[string]entry // logins between the marks, by id
 	items   []apply.Item     // added to the plan in one call, because every Plan.Add sorts
 	stored  []byte           // the record as it was read
@@ -37,7 +38,7 @@ func (t Target) start(req target.Request) *planner {
 func (r *planner) makePlan() error {
 	return target.InTurn(r.read, r.readRecord, r.catchUp, r.keepLeftAccounts, r.chooseAccounts, r.planMoves, r.checkAccounts, r.review,
 		r.planNeighbors, r.findServers, r.planReturns, r.planRenames, r.planUsers, r.chooseOwnLogin, r.reportStrays, r.draftLogins,
-		r.draftExports, r.planFiles, r.planChange, r.planLeaves, r.planImporters, r.planStores, r.assessUnseen, r.planNeeds, r.planLeaving,
+		r.draftExports, r.planFiles, r.planChange, r.checkCaughtUp, r.planLeaves, r.planImporters, r.planStores, r.assessUnseen, r.planNeeds, r.planLeaving,
 		r.planDisconnects, r.planSubscriptions, r.checkSessions, r.listOutsiders, r.finishPlan)
 }
 

@@ -38,11 +38,12 @@ const maxAddresses = 256
 type server struct {
 	url, id, name string
 	cluster       string
-	admits        bool  // the server accepts apply's own logins
-	holds         bool  // the server has loaded the record's digest
-	other         int   // the revision of another digest that it has loaded, if it shows that
-	shared        bool  // other servers have the same URL
-	err           error // why the server could not be asked
+	admits        bool   // the server accepts apply's own logins
+	holds         bool   // the server has loaded the record's digest
+	other         int    // the revision of another digest that it has loaded, if it shows that
+	otherDigest   string // that digest
+	shared        bool   // other servers have the same URL
+	err           error  // why the server could not be asked
 	peers         []string
 	leaves        []census.Connection // its leaf node connections in the policy's accounts
 	joined        []census.Peer       // see askCluster
@@ -103,6 +104,10 @@ func (r *planner) checkCurrent() error {
 	switch {
 	case r.Checking || newest.other <= r.rec.Revision && !rival:
 		return nil
+	case !r.Replace && newest.otherDigest != "": // see checkCaughtUp
+		r.ahead = &newest
+		r.rec.Revision = newest.other - 1
+		return nil
 	case !r.Replace:
 		return r.errOutdated("server " + newest.String() + " has loaded")
 	}
@@ -113,23 +118,32 @@ func (r *planner) checkCurrent() error {
 	return nil
 }
 
+// checkCaughtUp lets older files go on if the run writes just the sections that the server has loaded.
+func (r *planner) checkCaughtUp() error {
+	if r.ahead == nil || r.change != nil && r.change.digest == r.ahead.otherDigest {
+		return nil
+	}
+	return r.errOutdated("server " + r.ahead.String() + " has loaded")
+}
+
 func (r *planner) errOutdated(sign string) error {
 	return exit.Refused(fmt.Errorf("%s %w: %s a run of policy %s that it lacks; nothing was changed", r.Path, target.ErrOutdated, sign, r.Policy.Name),
 		"use the newer files; if they are lost, apply your current policy with --replace")
 }
 
-// otherRevision returns the revision of the sections that a server has loaded in place of the record's, or 0.
-func (r *rollout) otherRevision(nc *nats.Conn, account string) (revision int) {
+// otherRevision returns the revision and the digest of the sections that a server has loaded in place of the record's, or 0.
+func (r *rollout) otherRevision(nc *nats.Conn, account string) (revision int, loaded string) {
 	if !r.conf.answersIn(account) {
-		return 0
+		return 0, ""
 	}
 	for _, allowed := range r.permissions(nc).Sub.Allow {
 		if digest, is := strings.CutPrefix(allowed, r.proofSubject("")); is && digest != r.rec.Digest {
 			_, number, _ := strings.Cut(digest, "-")
 			revision, _ = strconv.Atoi(number) // version 1.0 writes none
+			loaded = digest
 		}
 	}
-	return revision
+	return revision, loaded
 }
 
 // askServers asks the servers which version they have loaded. It is not an error if nothing listens on the configuration's own port.
@@ -231,7 +245,11 @@ func (r *rollout) surveyServer(address string) server {
 		nc := conn.NATS()
 		holds = holds && r.granted(nc, account, r.proofSubject(r.rec.Digest))
 		if !holds {
-			s.other = max(s.other, r.otherRevision(nc, account))
+			revision, digest := r.otherRevision(nc, account)
+			if revision > s.other {
+				s.other = revision
+				s.otherDigest = digest
+			}
 		}
 		r.describe(&s, nc, account)
 		conn.Close()

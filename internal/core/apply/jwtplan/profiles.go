@@ -138,7 +138,13 @@ func (r *Planner) Revived(profile string, users []keydir.Issued) string {
 	for _, name := range append(names, newTags(was, is)...) {
 		has := func(tag string) bool { return strings.HasPrefix(strings.ToLower(tag), strings.ToLower(name)+":") }
 		former := slices.Contains(r.FormerTags[r.keys[profile].Key], strings.ToLower(name))
-		if former || slices.ContainsFunc(users, func(i keydir.Issued) bool { return slices.ContainsFunc(i.Tags, has) }) {
+		carried := slices.ContainsFunc(users, func(i keydir.Issued) bool { return slices.ContainsFunc(i.Tags, has) })
+		if former && !carried && !r.Req.Force { // the new key ends only credentials that have such a value, or lack one and are refused anyway
+			r.Plan.Warn(apply.Note, apply.KindProfile, profile,
+				"credentials that are not in the store may carry an old value for "+name+": the profile gets a new key, which ends them")
+			return "it may carry an old value for " + name
+		}
+		if former || carried {
 			r.Plan.Warn(apply.Widens, apply.KindProfile, profile,
 				"old credentials still carry a value for "+name+", which would fill the new lines: the profile gets a new key")
 			return "it carries an old value for " + name

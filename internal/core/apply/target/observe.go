@@ -46,7 +46,8 @@ func answer(ctx context.Context, q assess.Question, session *provision.Session) 
 	case assess.Counts:
 		a.Counts = session.Subjects(ctx, q.Account, q.Stream)
 	case assess.Holds:
-		a.None = session.HoldsNone(ctx, q.Account, q.Stream, strings.Fields(q.Subjects))
+		a.None = session.HoldsNone(ctx, q.Account, q.Stream, strings.Fields(q.Subjects)) ||
+			session.HoldsOnly(ctx, q.Account, q.Stream, strings.Fields(q.Subjects), strings.Fields(q.Except))
 	case assess.FirstSince:
 		a.First = session.FirstSince(ctx, q.Account, q.Stream, q.Since)
 	case assess.HoldsAfter:
