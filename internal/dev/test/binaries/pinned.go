@@ -44,7 +44,7 @@ func Pinned(folder, pkg string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		return kept(pkg, fmt.Sprintf("%.6x", sha256.Sum256([]byte(versions))), func() (*exec.Cmd, error) {
+		return kept(pkg, fmt.Sprintf("%.6x-%s", sha256.Sum256([]byte(versions)), runtime.Version()), func() (*exec.Cmd, error) {
 			return goCommand("install", "-C", folder, pkg), nil
 		})
 	})
@@ -54,6 +54,7 @@ func Pinned(folder, pkg string) (string, error) {
 const newerGo = "go1.27.3"
 
 // Release returns the path of a released program, built with its own dependencies. The package must be the root of its module.
+// Tests share it whichever Go they run on, so that .ci/newest builds no release a second time.
 func Release(pkg, version string) (string, error) {
 	return kept(pkg, version, func() (*exec.Cmd, error) {
 		needs, err := neededGo(pkg + "@v" + version)
@@ -92,7 +93,7 @@ func kept(pkg, version string, command func() (*exec.Cmd, error)) (string, error
 	}
 	unversioned, _, _ := module.SplitPathVersion(pkg)
 	name := executable(path.Base(unversioned))
-	dir := filepath.Join(userCache, "cotalctl-tests", name+"-"+version+"-"+runtime.Version()+"-"+runtime.GOARCH)
+	dir := filepath.Join(userCache, "cotalctl-tests", name+"-"+version+"-"+runtime.GOARCH)
 	program := filepath.Join(dir, name)
 	return program, locked(dir, func() error {
 		if _, err := os.Stat(program); err == nil {
