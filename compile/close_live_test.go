@@ -8,12 +8,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 const (
@@ -185,7 +187,17 @@ func TestRefusedClosingHarms(t *testing.T) {
 		}
 		subscribe("cotal.main.inst." + owner + ".*")
 	}
-	subscribe("cotal.main.inst." + owner + ".>")
+	wide := "cotal.main.inst." + owner + ".>"
+	if !serverfacts.FinalStarAdmitsDeeper.HoldsOn(server.VERSION) { // then no subscription loads the filter, and the deny is harmless
+		errs := r.Do(natstest.SubOp(wide, "", wide))[0].Errs
+		b.send(t, "third")
+		m := pull(t, r, 1)
+		if len(errs) == 0 || m.Data != "third" {
+			t.Errorf("SUB %s: got %v and pulled %+v, want a refusal and the third message", wide, errs, m)
+		}
+		return
+	}
+	subscribe(wide)
 	b.send(t, "third")
 	m := pull(t, r, 2)
 	if m.Data == "third" || !strings.HasPrefix(m.Header, "NATS/1.0 40") {

@@ -55,10 +55,12 @@ func startBrokerWith(t *testing.T, maxControlLine int32) *broker {
 	if err := resolver.Store(b.account, token); err != nil {
 		t.Fatal(err)
 	}
-	s, err := server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: -1, NoLog: true, NoSigs: true, MaxControlLine: maxControlLine,
+	options := &server.Options{
+		Host: "127.0.0.1", Port: -1, NoLog: true, NoSigs: true,
 		TrustedKeys: []string{operatorKey}, AccountResolver: resolver,
-	})
+	}
+	natstest.LimitLines(options, maxControlLine)
+	s, err := server.NewServer(options)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -140,7 +141,7 @@ func TestScopedConnectsToDefaultServer(t *testing.T) {
 		name string
 		cred *Credential
 		want bool
-	}{{"scoped", scoped, true}, {"flattened", flat, false}} {
+	}{{"scoped", scoped, true}, {"flattened", flat, serverfacts.LimitsConnectSeparately.HoldsOn(server.VERSION)}} {
 		s.UpdateAccount(t, s.Account, func(c *jwt.AccountClaims) {
 			c.SigningKeys = jwt.SigningKeys{}
 			if c.SigningKeys.Add(scope.Key); tt.cred == scoped {

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/login/verify"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // These tests show, with the real service, the behaviour of the server that the checks rely on. See docs/broker-facts.md#auth-callout.
@@ -112,10 +113,14 @@ func TestLoginShowsPrincipalAndTags(t *testing.T) {
 
 func TestRoomForAToken(t *testing.T) {
 	t.Parallel()
+	room := 4096
+	if serverfacts.LimitsConnectSeparately.HoldsOn(server.VERSION) {
+		room = 64 << 10
+	}
 	for _, mode := range []string{operator, configured} {
 		r := newRig(t, mode).start()
 		r.serve()
-		longest := sort.Search(4096, func(n int) bool { return r.login(strings.Repeat("x", n+1)) != violation })
+		longest := sort.Search(room, func(n int) bool { return r.login(strings.Repeat("x", n+1)) != violation })
 		t.Logf("%s: %d bytes beside a sentinel of %d", mode, longest, len(r.Sentinel))
 		for bytes, code := range map[int]int{longest + 1: 3, longest - 256: 0} {
 			r.TokenBytes = bytes

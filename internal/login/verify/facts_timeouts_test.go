@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/login/verify"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // slowRig is for a test that waits for a timer of the server.
@@ -56,7 +58,7 @@ func TestBadSentinelCostsTheTimeout(t *testing.T) {
 	r.Client = []nats.Option{nats.UserJWTAndSeed(r.Sentinel, staticKey.seed)}
 	began := time.Now()
 	equal(t, "a wrong signature", violation, r.login(token))
-	equal(t, "waited for the timeout", true, time.Since(began) >= time.Second)
+	equal(t, "waited for the timeout", serverfacts.DelaysBadSentinel.HoldsOn(server.VERSION), time.Since(began) >= time.Second)
 	equal(t, "the service's log", "", service.log.String())
 	r.Client = good
 	equal(t, "the right signature", "", r.login(token))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
@@ -72,6 +73,7 @@ func TestDecisionsAgainstBroker(t *testing.T) {
 		pub := subject.Texts{Allow: d.list(3, false), Deny: d.list(3, false)}
 		sub := subject.Texts{Allow: d.list(3, true), Deny: d.list(3, true)}
 		model, ignored := subject.Read(nilIfEmpty(pub), nilIfEmpty(sub))
+		model = model.On(server.VERSION)
 		n.ignored += len(ignored)
 		accepted := checkDecisions(t, s.Raw(t, s.User(t, jwtPerms(pub, sub))), d, &n, model)
 		own := deliveries.User(t, jwtPerms(subject.Texts{}, sub))

@@ -7,8 +7,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -28,6 +30,14 @@ const (
 	invalid = "invalid"
 )
 
+// deeper is a step that puts ">" where the grant has "*". Newer servers refuse it.
+func deeper(st step) step {
+	if serverfacts.FinalStarAdmitsDeeper.HoldsOn(server.VERSION) {
+		return st
+	}
+	return step{do: st.do, answer: refused}
+}
+
 func pubAllow(entries ...string) subject.Texts { return subject.Texts{Allow: entries} }
 func subLists(allow []string, deny ...string) subject.Texts {
 	return subject.Texts{Allow: allow, Deny: deny}
@@ -39,6 +49,7 @@ func checkFact(t *testing.T, pub, sub subject.Texts, steps ...step) {
 	r := s.Raw(t, s.User(t, jwtPerms(pub, sub)))
 	other := s.Raw(t, s.User(t, jwt.Permissions{}))
 	model, _ := subject.Read(pub, sub)
+	model = model.On(server.VERSION)
 	if len(steps) == 0 {
 		t.Fatal("got no steps, want at least one")
 	}
@@ -104,14 +115,14 @@ func checkDelivery(t *testing.T, r, other *natstest.Raw, model subject.Permissio
 func TestP1(t *testing.T) {
 	t.Parallel()
 	checkFact(t, subject.Texts{}, subLists([]string{"foo.*"}),
-		step{"SUB foo.>", ok, []string{"foo.a", "foo.a.b"}, nil},
+		deeper(step{"SUB foo.>", ok, []string{"foo.a", "foo.a.b"}, nil}),
 		step{do: "SUB foo.a", answer: ok},
 		step{do: "SUB foo.a.b", answer: refused},
 		step{do: "SUB >", answer: refused},
 	)
 	checkFact(t, subject.Texts{}, subLists([]string{"*.*", "x.y.*"}), // trailing stars generally
-		step{"SUB *.>", ok, []string{"a.b", "a.b.c.d"}, []string{"a"}},
-		step{"SUB x.y.>", ok, []string{"x.y.z.z"}, nil},
+		deeper(step{"SUB *.>", ok, []string{"a.b", "a.b.c.d"}, []string{"a"}}),
+		deeper(step{"SUB x.y.>", ok, []string{"x.y.z.z"}, nil}),
 		step{do: "SUB x.y", answer: ok},
 		step{do: "SUB x.q.z", answer: refused},
 	)
@@ -120,11 +131,11 @@ func TestP1(t *testing.T) {
 func TestP2(t *testing.T) {
 	t.Parallel()
 	checkFact(t, subject.Texts{}, subLists([]string{"foo.*"}, "foo.*.>"),
-		step{"SUB foo.>", ok, []string{"foo.a"}, []string{"foo.a.b", "foo.a.b.c"}},
+		deeper(step{"SUB foo.>", ok, []string{"foo.a"}, []string{"foo.a.b", "foo.a.b.c"}}),
 		step{"SUB foo.*", ok, []string{"foo.a"}, []string{"foo.a.b"}},
 	)
 	checkFact(t, subject.Texts{}, subLists([]string{"foo.* q"}, "foo.*.> q"),
-		step{"QSUB foo.> q", ok, []string{"foo.a"}, []string{"foo.a.b"}},
+		deeper(step{"QSUB foo.> q", ok, []string{"foo.a"}, []string{"foo.a.b"}}),
 		step{do: "QSUB foo.> r", answer: refused},
 	)
 	closing, _ := subject.Closing(subject.Entry{Pattern: "foo.*", Queue: "q"})
@@ -252,7 +263,7 @@ func TestP14(t *testing.T) {
 func TestP15(t *testing.T) {
 	t.Parallel()
 	checkFact(t, subject.Texts{}, subLists([]string{"foo.*.bar", "a.b.x"}, "a.>.x"),
-		step{do: "SUB foo.>.bar", answer: invalid},
+		deeper(step{do: "SUB foo.>.bar", answer: invalid}),
 		step{do: "SUB foo.a.bar", answer: ok},
 		step{"SUB a.b.x", ok, []string{"a.b.x"}, nil}, // the deny is ignored
 	)

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // callout is an auth callout service. The zero value admits every client to the callout's own account.
@@ -103,6 +104,10 @@ func TestCalloutResponses(t *testing.T) {
 	stranger, _ := newKey(t, nkeys.CreateAccount)
 	curve, _ := newKey(t, nkeys.CreateCurveKeys)
 	_, otherUser := newKey(t, nkeys.CreateUser)
+	ofAnySigner := violation
+	if serverfacts.TrustsAnyCalloutSigner.HoldsOn(server.VERSION) {
+		ofAnySigner = ""
+	}
 	for _, tt := range []struct {
 		name, want string
 		service    callout
@@ -116,7 +121,7 @@ func TestCalloutResponses(t *testing.T) {
 		{"account allowed", "", callout{userSigner: s.Account.Key, allowedAccounts: []string{s.Account.PublicKey()}}},
 		{"any account allowed", "", callout{userSigner: s.System.Key, allowedAccounts: []string{jwt.AnyAccount}}},
 		{"unknown response signer", violation, callout{responseSigner: stranger}},
-		{"unknown response signer, encrypted", "", callout{responseSigner: stranger, curve: curve}},
+		{"unknown response signer, encrypted", ofAnySigner, callout{responseSigner: stranger, curve: curve}},
 		{"unknown user signer, encrypted", violation, callout{userSigner: stranger, curve: curve}},
 	} {
 		equal(t, tt.name, tt.want, loginError(t, s, tt.service.serve(t, s)))

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 const violation = "Authorization Violation"
@@ -125,7 +126,11 @@ func TestDefaultControlLineRefusesLargeJWT(t *testing.T) {
 	s := natstest.Start(t, defaultControlLine)
 	equal(t, "default", 4096, natstest.Must(s.Varz(nil))(t).MaxControlLine)
 	user := s.User(t, jwt.Permissions{}, large)
+	if serverfacts.LimitsConnectSeparately.HoldsOn(server.VERSION) {
+		equal(t, "default limit of CONNECT", "", loginError(t, s, user))
+		user = s.User(t, jwt.Permissions{}, func(c *jwt.UserClaims) { c.Name = strings.Repeat("n", 64<<10) })
+	}
 	equal(t, "default limit", "maximum control line exceeded", loginError(t, s, user))
-	s.SetControlLine(t, 65536)
+	s.SetControlLine(t, 128<<10)
 	equal(t, "raised limit", "", loginError(t, s, user))
 }

@@ -19,6 +19,7 @@
 //	peer ACCOUNT           add an unrestricted user "peer", which the audit does not see, as the other end of probes
 //	streams                the peer creates the stream ORDERS, its consumer "worker" and the bucket "flags"
 //	works|fails PROBE [=> EXPECTATION, ...]
+//	if|unless FACT: LINE   a probe whose result depends on the version of the server (see conditions)
 //
 // See probe for the probes. An expectation says what the live result means for the report:
 //

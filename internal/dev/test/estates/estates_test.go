@@ -10,8 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // factsOfTheFile are the errors that need no probe, because they only restate the file.
@@ -48,7 +51,7 @@ func TestEstates(t *testing.T) {
 			c.startErr = c.start()
 			c.audit()
 			for line := range strings.Lines(r.files["probes"]) {
-				c.runLine(strings.TrimSpace(line))
+				c.runLine(applying(strings.TrimSpace(line)))
 			}
 			c.checkFindings()
 			c.checkPage()
@@ -67,9 +70,12 @@ type comparison struct {
 	refuted    map[int]string
 }
 
+// auditConfig tells the audit which server the probes run on.
+func auditConfig() audit.Config { return audit.Config{Now: time.Now(), ServerVersion: server.VERSION} }
+
 func (c *comparison) audit() {
 	file, _ := c.setting("audit")
-	report, err := audit.Paths(audit.Config{Now: time.Now()}, []string{filepath.Join(c.dir, filepath.Join(file...))})
+	report, err := audit.Paths(auditConfig(), []string{filepath.Join(c.dir, filepath.Join(file...))})
 	if c.auditErr = err; err != nil && !strings.Contains(c.files["probes"], "=> rejected ") {
 		c.t.Errorf("audit: %v", err)
 	}
@@ -88,6 +94,25 @@ func (c *comparison) audit() {
 			}
 		}
 	})
+}
+
+// conditions are the facts that a line of probes can depend on.
+var conditions = map[string]*serverfacts.Fact{
+	"FinalStarAdmitsDeeper":   serverfacts.FinalStarAdmitsDeeper,
+	"LimitsConnectSeparately": serverfacts.LimitsConnectSeparately,
+}
+
+// applying returns a line without its condition, or "" if that does not hold on the linked server.
+func applying(line string) string {
+	word, rest, _ := strings.Cut(line, " ")
+	if word != "if" && word != "unless" {
+		return line
+	}
+	name, rest, _ := strings.Cut(rest, ": ")
+	if conditions[name].HoldsOn(server.VERSION) != (word == "if") {
+		return ""
+	}
+	return rest
 }
 
 func (c *comparison) runLine(line string) {

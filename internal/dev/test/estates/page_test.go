@@ -3,9 +3,7 @@ package estates_test
 import (
 	"path/filepath"
 	"strings"
-	"time"
 
-	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/report"
@@ -17,7 +15,7 @@ func (c *comparison) checkPage() {
 		return
 	}
 	file, _ := c.setting("audit")
-	s := must.Get(input.Open(audit.Config{Now: time.Now()}, filepath.Join(c.dir, filepath.Join(file...))))
+	s := must.Get(input.Open(auditConfig(), filepath.Join(c.dir, filepath.Join(file...))))
 	first := report.New(report.Config{Input: s, Findings: c.findings})
 	second := report.New(report.Config{Input: s, Findings: c.findings, Since: must.Get(report.Read(must.Get(first.HTML())))})
 	page := string(must.Get(second.HTML()))

@@ -1,11 +1,14 @@
 package natstest
 
 import (
+	"reflect"
 	"testing"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // Server is a running broker. Account is the account APP, with JetStream; System is the system account.
@@ -116,6 +119,22 @@ func connect(t testing.TB, url string, c Creds, opts ...nats.Option) *nats.Conn 
 	nc := Must(Dial(url, append([]nats.Option{c.Option(), quiet}, opts...)...))(t)
 	t.Cleanup(nc.Close)
 	return nc
+}
+
+// ConnectSetting returns the name of the setting that limits CONNECT on the linked server.
+func ConnectSetting() string {
+	if serverfacts.LimitsConnectSeparately.HoldsOn(server.VERSION) {
+		return "max_connect_line"
+	}
+	return "max_control_line"
+}
+
+// LimitLines sets max_control_line, and limits CONNECT alike where that has a setting of its own.
+func LimitLines(o *server.Options, bytes int32) {
+	o.MaxControlLine = bytes
+	if serverfacts.LimitsConnectSeparately.HoldsOn(server.VERSION) {
+		reflect.ValueOf(o).Elem().FieldByName("MaxConnectLine").SetInt(int64(bytes)) // older releases lack the field
+	}
 }
 
 // SetControlLine changes max_control_line of the running server for the clients that connect next.

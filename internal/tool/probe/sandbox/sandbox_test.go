@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -48,6 +50,10 @@ func TestPlantedFaults(t *testing.T) {
 	t.Parallel()
 	type set = compile.PermissionSet
 	add := func(list *[]compile.Entry, pattern string) { *list = append(*list, compile.Entry{Pattern: pattern}) }
+	withoutClosing := "" // newer servers need no closing deny
+	if serverfacts.FinalStarAdmitsDeeper.HoldsOn(server.VERSION) {
+		withoutClosing = "subscribe news.>: delivery of news.rest.x"
+	}
 	for _, tt := range []struct {
 		want     string // one expected disagreement; "" means none
 		plant    func(*set)
@@ -58,7 +64,7 @@ func TestPlantedFaults(t *testing.T) {
 		{"publish s.b.x: allowed", func(s *set) { add(&s.Pub.Allow, "s.*.x") }, true},
 		{"publish $JS.API.CONSUMER.DELETE.S.worker: allowed", func(s *set) { add(&s.Pub.Allow, "$JS.API.CONSUMER.>") }, true},
 		{"publish s.a.x: refused", func(s *set) { s.Pub.Allow = s.Pub.Allow[:len(s.Pub.Allow)-1] }, false},
-		{"subscribe news.>: delivery of news.rest.x", func(s *set) { s.Sub.Deny = nil }, true},
+		{withoutClosing, func(s *set) { s.Sub.Deny = nil }, true},
 		{"subscribe news.*: no delivery of news.any", func(s *set) { add(&s.Sub.Deny, "news.any") }, true},
 	} {
 		plan := planOf(must.Get(matrix.ParsePolicy("p.yaml", []byte(policy))), "app")

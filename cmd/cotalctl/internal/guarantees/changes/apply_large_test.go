@@ -30,7 +30,7 @@ import (
 // One credential for these 60 streams and 60 consumers would be five times too long for the server.
 func TestManyStoresFitADefaultControlLine(t *testing.T) {
 	t.Parallel()
-	s := rig.NscSiteOf(t, natstest.Start(t, natstest.FullResolver(t), func(o *server.Options) { o.MaxControlLine = server.MAX_CONTROL_LINE_SIZE }))
+	s := rig.NscSiteOf(t, natstest.Start(t, natstest.FullResolver(t), func(o *server.Options) { natstest.LimitLines(o, server.MAX_CONTROL_LINE_SIZE) }))
 	policy := strings.TrimPrefix(large.Stores(60), "policy: big\n")
 	s.Apply(0, policy, "--yes")
 	s.Apply(0, strings.ReplaceAll(policy, ".events.>}", ".events.>, max_age: 1d}"), "--yes")

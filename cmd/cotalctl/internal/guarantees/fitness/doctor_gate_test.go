@@ -108,11 +108,11 @@ func TestGateOfCluster(t *testing.T) {
 	reload := func(line int32) {
 		t.Helper()
 		opts := rig.NodeReload(t, small)
-		opts.MaxControlLine = line
+		natstest.LimitLines(opts, line)
 		natstest.OK(t, small.ReloadOptions(opts))
 	}
 	reload(9000)
-	refused("FAIL D004 max_control_line on n2: 9000 (expected: >= ")
+	refused("FAIL D004 " + natstest.ConnectSetting() + " on n2: 9000 (expected: >= ")
 	reload(keydir.DefaultMaxControlLine)
 	servers[2].Shutdown()
 	servers[2].WaitForShutdown()
@@ -169,7 +169,7 @@ func TestGateTakes(t *testing.T) {
 	t.Parallel()
 	dir, d := rig.Provisioned(t, "main")
 	opts := rig.NodeOptions(t, d, "n1")
-	opts.MaxControlLine = 20_000
+	natstest.LimitLines(opts, 20_000)
 	s := rig.StartNode(t, opts)
 	var channels []string
 	for i := range 120 {
@@ -179,7 +179,7 @@ func TestGateTakes(t *testing.T) {
 	mint := []string{"mint", "agent", "--dir", dir, "--set", "owner=local", "--set", "actor=alice", "--set", "uid=" + strings.Repeat("a", 26),
 		"--set", "allowSubscribe=" + strings.Join(channels, ","), "--gate", "64000", "-o", file}
 	_, stderr := rig.Command(t, 3, append(mint, "--server", s.ClientURL())...)
-	if !strings.Contains(stderr, "FAIL D004 max_control_line on n1: 20000 (expected: >= ") {
+	if !strings.Contains(stderr, "FAIL D004 "+natstest.ConnectSetting()+" on n1: 20000 (expected: >= ") {
 		t.Errorf("got %s, want the server's bound", stderr)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
@@ -212,7 +212,7 @@ func TestGateOfSeveralURLs(t *testing.T) {
 	dir, d := rig.Provisioned(t, "main")
 	start := func(name string, line int32) *server.Server {
 		opts := rig.NodeOptions(t, d, name)
-		opts.MaxControlLine = line
+		natstest.LimitLines(opts, line)
 		return rig.StartNode(t, opts)
 	}
 	fit, unfit := start("fit", keydir.DefaultMaxControlLine), start("unfit", 9000)

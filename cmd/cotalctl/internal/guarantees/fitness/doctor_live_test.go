@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/doctorcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 )
@@ -72,9 +73,10 @@ func TestDoctorWatch(t *testing.T) {
 	s.Shutdown()
 	s.WaitForShutdown()
 	await(" LOST: server "+url+": ", "hint: ")
-	small.Port, small.MaxControlLine = port, 4096
+	small.Port = port
+	natstest.LimitLines(small, 4096)
 	rig.StartNode(t, small)
-	await(" NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1")
+	await(" NOT FIT: 1 check failed on n1; failed: D004 " + natstest.ConnectSetting() + " on n1")
 	cancel()
 	if err := <-ended; err == nil || jobs.CodeOf(err) != exit.CodeFindings {
 		t.Errorf("got %v, want the exit code of the last round", err)

@@ -25,7 +25,7 @@ func planeNode(s *rig.PlaneShell) (setControlLine func(int32)) {
 	s.Run("cotalctl provision space main --server " + s.Broker)
 	return func(bytes int32) {
 		opts := rig.NodeReload(s.T, server)
-		opts.MaxControlLine = bytes
+		natstest.LimitLines(opts, bytes)
 		s.OK(server.ReloadOptions(opts))
 	}
 }
@@ -57,7 +57,7 @@ func tokenLine(s *rig.PlaneShell, secret string) string {
 }
 
 func TestPlaneBelowTheFloor(t *testing.T) {
-	const named = "D004 max_control_line on n1: 9000 (expected: >= "
+	named := "D004 " + natstest.ConnectSetting() + " on n1: 9000 (expected: >= "
 	s := rig.NewPlaneShell(t)
 	setControlLine := planeNode(s)
 	s.Service("cotalctl plane evictor --auth-timeout 1ms --server " + s.Broker)
