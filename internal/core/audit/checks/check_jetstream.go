@@ -227,16 +227,34 @@ func pullingAcks(s *Set) (hits []Hit) {
 		next := jsmodel.Next.Fill(a.Stream, a.Consumer)
 		a.Says = "acknowledging with +NXT pulls messages, and no entry grants " + next
 		a.Wants = []subject.Pattern{subject.Pattern(subject.API + next)}
-		granted := s.publishesAll(subject.API+next) || a.Domain != "" && s.publishesAll("$JS."+a.Domain+".API."+next)
+		granted := s.pullsAll(a, a.Wants[0]) || a.Domain != "" && s.publishesAll("$JS."+a.Domain+".API."+next)
 		hits = append(hits, when(!granted, a.Hit)...)
 	}
 	return hits
 }
 
+// pullsAll reports whether the user may send next to every consumer that it can acknowledge for. A consumer that is denied both does not count.
+func (s *Set) pullsAll(a ack, next subject.Pattern) bool {
+	for _, deny := range s.Denied(subject.Allow(subject.Pub, next)) {
+		denied, _ := subject.Intersect(deny, next) // they overlap
+		tokens := strings.Split(string(denied), ".")
+		names := tokens[len(tokens)-2:] // the stream and the consumer
+		if slices.ContainsFunc(a.forms, func(form jsmodel.Use) bool { return s.CanReach(a.Grant, form.On(names...)) }) {
+			return false
+		}
+	}
+	return s.allowsAll(next)
+}
+
 func (s *Set) publishesAll(text string) bool {
 	family := subject.Pattern(text)
+	return s.allowsAll(family) && len(s.Denied(subject.Allow(subject.Pub, family))) == 0
+}
+
+// allowsAll reports whether the allow entries cover publishing to a family, whatever the denies say.
+func (s *Set) allowsAll(family subject.Pattern) bool {
 	near := slice.Map(s.publishing(family), func(g subject.Grant) subject.Pattern { return g.Pattern })
-	return subject.CoveredBy(family, near) && len(s.Denied(subject.Allow(subject.Pub, family))) == 0
+	return subject.CoveredBy(family, near)
 }
 
 func unknownVerbs(s *Set) (hits []Hit) {

@@ -243,3 +243,36 @@ func TestAdvisoriesTellRequests(t *testing.T) {
 		t.Errorf("its own advisory: got %+v", m)
 	}
 }
+
+// A deny of the pulls from one consumer holds only together with a deny of its acknowledgements.
+func TestAckOfADeniedConsumer(t *testing.T) {
+	t.Parallel()
+	const next = "$JS.API.CONSUMER.MSG.NEXT.S."
+	b := newPowerBench(t)
+	long := "$JS.ACK._." + accountHash(b.s.Account.PublicKey()) + ".S."
+	for i, tc := range []struct {
+		allow, deny, sent string // C stands for the consumer
+		pulls             bool
+	}{
+		{"$JS.ACK.S.>", "$JS.ACK.S.C.>", "$JS.ACK.S.", false},
+		{"$JS.ACK.S.>", "$JS.ACK.S.other.>", "$JS.ACK.S.", true},
+		{"$JS.ACK.S.>", "$JS.ACK.S.C.2.>", "$JS.ACK.S.", true},
+		{"$JS.ACK.*.*.S.>", "$JS.ACK.S.C.>", long, true},
+		{"$JS.ACK.*.*.*.>", "$JS.ACK.S.C.>", long, true},
+	} {
+		name := fmt.Sprint("c", i)
+		b.durable(name, "o.>")
+		deny := strings.Replace(tc.deny, ".C.", "."+name+".", 1)
+		h := b.publisherWith(jwt.Permission{Allow: []string{tc.allow, "$JS.API.CONSUMER.MSG.NEXT.>"}, Deny: []string{deny, next + name}})
+		h.fires("A019", tc.pulls)
+		ack := tc.sent + name + ".1.1.1.1.0"
+		if !tc.pulls {
+			h.refused(ack)
+			continue
+		}
+		m := h.ask(ack, `+NXT {"batch":1}`)
+		if !strings.HasPrefix(m.Data, "data of o.") {
+			t.Errorf("%s without %s: got %+v, want a message of the stream", tc.allow, deny, m)
+		}
+	}
+}

@@ -91,6 +91,7 @@ func (s *Set) calling(calls ...apiCall) (hits []Hit) {
 type ack struct {
 	Hit
 	jsmodel.Use
+	forms []jsmodel.Use // all that the grant admits
 }
 
 // acks parses the acknowledgement grants. Of a grant that admits both forms, it takes the long one only if that has a name.
@@ -105,7 +106,7 @@ func (s *Set) acks() (acks []ack) {
 		if use.Domain == "*" && strings.Trim(use.Stream, "0123456789*") == "" {
 			use = uses[0]
 		}
-		acks = append(acks, ack{h, use})
+		acks = append(acks, ack{h, use, uses})
 	}
 	return acks
 }

@@ -88,9 +88,15 @@ type liveUser struct {
 
 func (b *powerBench) publisher(grants ...string) *liveUser {
 	b.t.Helper()
+	return b.publisherWith(jwt.Permission{Allow: grants})
+}
+
+// publisherWith is [powerBench.publisher] for a list that may have denies.
+func (b *powerBench) publisherWith(pub jwt.Permission) *liveUser {
+	b.t.Helper()
 	b.holders++
 	inbox := fmt.Sprintf("_INBOX_h%d", b.holders)
-	perms := jwt.Permissions{Pub: jwt.Permission{Allow: grants}, Sub: jwt.Permission{Allow: jwt.StringList{inbox + ".>"}}}
+	perms := jwt.Permissions{Pub: pub, Sub: jwt.Permission{Allow: jwt.StringList{inbox + ".>"}}}
 	h := &liveUser{t: b.t, inbox: inbox + ".r", raw: b.s.Raw(b.t, b.s.User(b.t, perms)), perms: perms}
 	h.raw.Do(natstest.SubOp(inbox+".>", "", "1"))
 	return h
