@@ -102,7 +102,15 @@ var observerReads = []clause{
 	{list: pubAllow, text: "$JS.API.STREAM.INFO.<MEMKV>", why: membershipReads},
 	{list: pubAllow, text: "$JS.API.CONSUMER.CREATE.<MEMKV>.>", why: membershipReads},
 	{list: pubAllow, text: "$JS.API.CONSUMER.INFO.<MEMKV>.>", why: membershipReads},
+
+	{list: pubDeny, text: "$JS.API.CONSUMER.CREATE.<CHAT>.fanout", why: servicesDurable},
+	{list: pubDeny, text: "$JS.API.CONSUMER.CREATE.<CHAT>.fanout.>", why: servicesDurable},
+	{list: pubDeny, text: "$JS.API.CONSUMER.MSG.NEXT.<CHAT>.fanout", why: servicesDurable},
+	{list: pubDeny, text: "$JS.API.CONSUMER.DELETE.<CHAT>.fanout", why: servicesDurable},
+	{list: pubDeny, text: "$JS.ACK.<CHAT>.fanout.>", why: servicesDurable},
 }
+
+const servicesDurable = "Appendix B grants these verbs for reading history, which does not need the durable of the fan-out"
 
 const membershipReads = "§8 gives the derived membership feed to observer and admin; Appendix B leaves its read form out"
 

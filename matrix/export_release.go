@@ -33,6 +33,7 @@ func ExportRelease(name, release, dir string) error {
 	if err != nil {
 		files, _ := releases.ReadDir("releases") // it is embedded
 		known := slice.Map(files, func(f fs.DirEntry) string { return strings.TrimSuffix(f.Name(), ".tar.gz") })
+		known = slice.Filter(known, func(earlier string) bool { return earlier != c.Release }) // a later release changed only other contracts
 		return fmt.Errorf("the release must be %s or %s, not %q", strings.Join(known, ", "), c.Release, release)
 	}
 	texts, err := unpack(packed, name+"/")

@@ -57,6 +57,7 @@ func TestExportReleaseRefusesWhatItLacks(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ name, release, want string }{
 		{"cotal-v0.5", "0.3", "the release must be 0.4, 1.0.0"},
+		{"cotal-v0.3", "0.3", "the release must be 0.4, 1.0.0 or 1.1.0,"},
 		{"cotal-v0.5", "", `not ""`},
 		{"cotal-v0.5", "../releases/0.4", `not "../releases/0.4"`},
 		{"cotal-v9", "1.0.0", "cotal-v9"},

@@ -9,6 +9,7 @@ sentences:
       - {test: doctor.TestExplainRealErrors}
       - {client: "client: bounds its reconnects", of: caller}
       - {test: cotal.TestDial}
+      - {departure: the-mcp-server-retries-without-a-limit}
   - id: "13.12-002"
     digest: "53189fd6e66a"
     must: never

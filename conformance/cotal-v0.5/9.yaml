@@ -174,6 +174,7 @@ sentences:
       - {row: ADMIN-DM-CREATE}
       - {invariant: C131}
       - {decision: "conformance/departures.md#an-admin-taps-only-the-messaging-plane-9-appendix-b"}
+      - {departure: the-plane-hears-all-direct-messages}
   - id: "9-016"
     digest: "d1413e1b59bf"
     must: row

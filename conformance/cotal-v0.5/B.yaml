@@ -193,6 +193,11 @@ sentences:
       - {row: OBSERVE-PRESENCE-WATCH}
       - {row: OBSERVE-CHANNELS-GET}
       - {row: OBSERVE-CHANNELS-WATCH}
+      - {row: OBSERVE-DENY-FANOUT}
+      - {row: OBSERVE-DENY-FANOUT-ACK}
+      - {invariant: C931}
+      - {test: spacetest.TestForeignConsumers}
+      - {departure: observer-and-admin-are-denied-the-fan-out-durable}
   - id: "B-017"
     digest: "ef7aa8ab783e"
     must: only

@@ -373,6 +373,36 @@ departures:
 
       The row for issuing a lease sends it through a record writer, but the row for claims gives the `lease` keys to the commit path. cotalctl
       follows the second, so that one service reads a lease and writes it conditionally.
+  - title: "Observer and admin are denied the fan-out durable"
+    at: "Appendix B"
+    basis: measurement
+    reason: |
+      Appendix B lets both create, pull from, acknowledge for and delete any consumer of CHAT, so that they can read its history. With those
+      grants, an observer changed, drained and deleted the services' durable `fanout` (`TestForeignConsumers`). So both are denied the subjects
+      that name it, except `CONSUMER.INFO`.
+
+      No subject can deny the rest, which is the residual `FOREIGN-CONSUMER`. Appendix B's `CONSUMER.CREATE.<CHAT>` takes the name from the
+      body. With it, an observer can still change `fanout`, and make it expire (`TestUnnamedCreateExpiresFanout`). A subject cannot match a part
+      of a name either. So both reach the consumers `chathist_…` and the plane's scans `room_…`, and an admin reaches the durables `dm_…`.
+  - title: "The plane hears all direct messages"
+    at: "§9"
+    basis: judgment
+    reason: |
+      §9 shows the plaintext of other principals' direct messages only to the broker and to `admin`, which is opt-in. The plane's profile
+      `storage-keeper` may subscribe to all direct messages, posts and tasks, and may read DM and CHAT through consumers (residual `GOD-VIEW`).
+      The plane needs to learn who has stored how much, to [keep the streams within their bounds](../docs/cotal/storage.md).
+
+      It asks only for headers when it scans a stream. In a space with bounds, it also subscribes to direct messages, to wake when one arrives,
+      and discards the message. No permission can limit the profile to that.
+  - title: "The MCP server retries without a limit"
+    at: "§13.12"
+    basis: judgment
+    reason: |
+      §13.12 has a client bound its attempts to reconnect, because a server drops an oversized CONNECT without an error. `cotalctl mcp` keeps
+      trying until its input ends. If it exited, the coding agent would show only that the connection has closed, and not why.
+
+      Each connection still ends after repeated drops, with the diagnostic of §13.12. The tools report that error, and the next attempt follows
+      after a pause that grows to 30 s. A call of a tool ends the pause.
 choices:
   - title: "Sessions have an optional flow header"
     at: "§13.6"

@@ -59,7 +59,7 @@ document:
     - §13.9 Governance head
     - §13.9 Writer table
 
-origin: {built-in: cotal-v0.5, release: "1.1.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
+origin: {built-in: cotal-v0.5, release: "1.2.0"}   # keep this in a copy: the audit compares the copy with the built-in contract
 
 subjects:
   P: "cotal.{space}"                     # §3: every wire subject is rooted here
@@ -773,9 +773,10 @@ residuals:
     cite: "App. B; §13.9 Consumer-name grammar"
   FOREIGN-CONSUMER:
     who: observer, admin and storage-keeper, on CHAT and (the last two) DM
-    can: "create, change, drain, acknowledge or delete every consumer of the stream, the fan-out durable and other principals'
-      durables included: durable delivery can be stopped or emptied"
-    bound: "the stream; the credential reads all of it by design"
+    can: "create, change, drain, acknowledge or delete the consumers of the stream, other principals' and the plane's scans included. A
+      create that has the name only in its body also changes the fan-out durable, or makes it expire: durable delivery can be stopped"
+    bound: "the stream; the credential reads all of it by design. Of the subjects that name the fan-out durable, observer and admin have
+      only INFO"
     covers: [A014, A016]
     cite: "App. B Observer, Admin"
   FLOW-CONTROL:

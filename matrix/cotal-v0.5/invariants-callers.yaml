@@ -215,6 +215,20 @@
     - "$JS.FC.>"
   cite: "App. B Admin"
 
+# Only a warning: Appendix B grants these subjects, so the credentials of another implementation have them.
+- code: C931
+  kind: never
+  title: an observer or admin sends no request that names the fan-out durable, except INFO
+  severity: warning
+  families:
+    - "$JS.API.CONSUMER.CREATE.{CHAT}.fanout"
+    - "$JS.API.CONSUMER.CREATE.{CHAT}.fanout.>"
+    - "$JS.API.CONSUMER.MSG.NEXT.{CHAT}.fanout"
+    - "$JS.API.CONSUMER.DELETE.{CHAT}.fanout"
+    - "$JS.ACK.{CHAT}.fanout.>"
+  profiles: [observer, admin]
+  cite: "App. B Observer pub.allow; §8 Durable backstop (fixed here)"
+
 - code: C813
   kind: confined
   title: an observer hears chat

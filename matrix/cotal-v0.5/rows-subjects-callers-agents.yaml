@@ -475,6 +475,23 @@
   residuals: [FOREIGN-CONSUMER, REDIRECT-STATUS]
   cite: "App. B Observer pub.allow"
 
+# Appendix B lets them manage consumers of any name on CHAT, to read its history. The services' durable is not for that, and INFO of it stays.
+# No subject can deny a create that has the name only in its body, or a name such as dm_…, of which only a part is fixed (FOREIGN-CONSUMER).
+- id: OBSERVE-DENY-FANOUT
+  profile: [observer, admin]
+  effect: deny
+  each: ["['CREATE.{CHAT}.fanout', 'CREATE.{CHAT}.fanout.>', 'MSG.NEXT.{CHAT}.fanout', 'DELETE.{CHAT}.fanout'] as tail"]
+  api: "CONSUMER.{tail}"
+  class: direct
+  cite: "App. B Observer pub.allow; §8 Durable backstop (fixed here)"
+
+- id: OBSERVE-DENY-FANOUT-ACK
+  profile: [observer, admin]
+  effect: deny
+  publish: "$JS.ACK.{CHAT}.fanout.>"
+  class: direct
+  cite: "App. B Observer pub.allow; §8 Durable backstop (fixed here)"
+
 - id: OBSERVE-PRESENCE-WATCH
   profile: [observer, admin]
   api: "CONSUMER.CREATE.{presence}.>"
