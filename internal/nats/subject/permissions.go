@@ -93,12 +93,19 @@ func (p Permissions) CanSubscribe(subject, queue string) Decision {
 	return allowed
 }
 
-// covering drops the entries that the release does not apply to a subscription: on newer servers only a final ">" matches a final ">".
+// covering drops the entries that the release does not apply to a subscription: on newer servers only a ">" matches a ">".
 func (p Permissions) covering(entries []Entry, subject string) []Entry {
-	if !endsInFullWildcard(subject) || serverfacts.FinalStarAdmitsDeeper.MayHoldOn(p.Release) {
+	if !strings.Contains(subject, ">") || serverfacts.FinalStarAdmitsDeeper.MayHoldOn(p.Release) {
 		return entries
 	}
-	return slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !endsInFullWildcard(string(e.Pattern)) })
+	at := slices.Index(strings.Split(subject, "."), ">")
+	if at < 0 {
+		return entries
+	}
+	return slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool {
+		text := string(e.Pattern)
+		return !endsInFullWildcard(text) || strings.Count(text, ".") > at
+	})
 }
 
 func endsInFullWildcard(s string) bool { return s == ">" || strings.HasSuffix(s, ".>") }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -90,12 +91,21 @@ func (s *Set) reaching(grants []subject.Grant, targets ...target) (hits []Hit) {
 				continue
 			}
 			if witness, ok := s.Reaches(g, s.family(t.family)); ok {
-				hits = append(hits, Hit{Grant: g, Witness: witness, Says: t.says})
+				hits = append(hits, Hit{Grant: g, Witness: witness, Says: t.says, Where: s.reachesWhere(g, targets)})
 				break
 			}
 		}
 	}
 	return hits
+}
+
+// reachesWhere returns the fact without which a grant reaches none of the targets, or nil.
+func (s *Set) reachesWhere(g subject.Grant, targets []target) *serverfacts.Fact {
+	overlaps := func(t target) bool { return t.dir == g.Dir && subject.Overlaps(g.Pattern, s.family(t.family)) }
+	if g.Dir != subject.Sub || slices.ContainsFunc(targets, overlaps) {
+		return nil
+	}
+	return serverfacts.FinalStarAdmitsDeeper
 }
 
 // family turns text into a pattern. It replaces each {} by a token that no permission entry names, so only a wildcard matches it.
