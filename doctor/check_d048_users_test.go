@@ -43,6 +43,7 @@ func wantLines(t *testing.T, r *doctor.Report, id string, want []string) {
 
 func TestListedUsers(t *testing.T) {
 	s := recorded(t)
+	s.Taken = s.Taken.Truncate(time.Second) // like the times of a JWT
 	const life = 40 * day
 	user := func(profile, name string, left time.Duration) doctor.ListedUser {
 		end := s.Taken.Add(left)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,25 +15,33 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 var update = flag.Bool("update", false, "rewrite the recorded reports")
 
-// recorded loads the snapshot of a healthy three-node cluster.
+// recorded loads the snapshot of a healthy three-node cluster. Its servers get the hardened version, so that D003 has no advice.
 // go test -tags integration ./doctor -run TestRecord -record records it again.
 func recorded(t *testing.T) *doctor.Snapshot {
 	t.Helper()
-	f, err := os.Open(filepath.Join("testdata", "healthy.json"))
+	return recordedWith(t, `"version": "`+serverfacts.Hardened()+`"`)
+}
+
+// recordedWith replaces each match of recordedVersion.
+func recordedWith(t *testing.T, replacement string) *doctor.Snapshot {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("testdata", "healthy.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
-	s, err := doctor.ReadSnapshot(f)
+	s, err := doctor.ReadSnapshot(bytes.NewReader(recordedVersion.ReplaceAll(text, []byte(replacement))))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return s
 }
+
+var recordedVersion = regexp.MustCompile(`"version": ?"2\.[\d.]+"`)
 
 func TestRecordedSnapshots(t *testing.T) {
 	for _, tt := range []struct {
@@ -70,7 +79,7 @@ func TestRecordedSnapshots(t *testing.T) {
 	}
 	// The same snapshot gives the same bytes.
 	var again bytes.Buffer
-	if err := recorded(t).Write(&again); err != nil {
+	if err := recordedWith(t, "$0").Write(&again); err != nil {
 		t.Fatal(err)
 	}
 	golden(t, "healthy.json", again.Bytes())
@@ -108,7 +117,7 @@ var elsewhere = []string{"D028", "D041", "D042", "D043", "D044", "D045", "D048",
 // foreign is a server of another cluster that takes no routes.
 func foreign(name, cluster string) doctor.Answer[doctor.Varz] {
 	return doctor.Answer[doctor.Varz]{
-		Server: doctor.Server{ID: "N" + strings.ToUpper(name), Name: name, Version: "2.15.3", Cluster: cluster},
+		Server: doctor.Server{ID: "N" + strings.ToUpper(name), Name: name, Version: serverfacts.Hardened(), Cluster: cluster},
 		Data:   &doctor.Varz{MaxControlLine: 65536, MaxPayload: 1 << 20, JetStream: &doctor.JetStream{APILevel: 5}},
 	}
 }
@@ -339,17 +348,28 @@ func TestEveryFaultAloneIsReported(t *testing.T) {
 }
 
 func TestHardenedVersionIsAdvice(t *testing.T) {
-	s := recorded(t)
-	onEach(s, "n3", func(s *doctor.Server) { s.Version = "2.15.3-RC.2" })
-	r := doctor.Judge(s, floors, doctor.Expect{Servers: 3})
-	advised := []string{}
-	for _, c := range r.Checks {
-		if c.ID == "D003" && c.Hint != "" {
-			advised = append(advised, fmt.Sprintf("%s %s %s", *c.Server, c.Status, c.Got))
+	const (
+		upgrade = "upgrade this server to 2.15.4 or newer, which closes known holes: "
+		star    = "a subscribe grant that ends in * admits a subscription that ends in >; "
+		others  = "an older account JWT replaces a newer one, which can undo a revocation; the signer of an encrypted callout response is not checked"
+	)
+	for _, tt := range []struct{ version, floor, hint string }{
+		{"2.15.4", "2.15.3", ""},
+		{"2.16.0", "2.15.3", ""},
+		{"2.15.3", "2.15.3", upgrade + star + others},
+		{"2.15.4-RC.2", "2.15.3", upgrade + star + others},
+		{"2.14.11", "2.12", upgrade + others},
+		{"2.15.4", "2.16.1", "upgrade this server to 2.16.1 or newer, which closes known holes"},
+	} {
+		s := recorded(t)
+		onEach(s, "n3", func(s *doctor.Server) { s.Version = tt.version })
+		stated := floors
+		stated.Hardened = tt.floor
+		r := doctor.Judge(s, stated, doctor.Expect{Servers: 3})
+		got := r.Checks[slices.IndexFunc(r.Checks, func(c doctor.Result) bool { return c.ID == "D003" && *c.Server == "n3" })]
+		if diff := cmp.Diff(tt.hint, got.Hint); diff != "" || r.ExitCode() != 0 {
+			t.Errorf("%s with the floor %s: exit %d: %s", tt.version, tt.floor, r.ExitCode(), diff)
 		}
-	}
-	if diff := cmp.Diff([]string{"n3 pass 2.15.3-RC.2, below the hardened version"}, advised); diff != "" || r.ExitCode() != 0 {
-		t.Errorf("exit %d: %s", r.ExitCode(), diff)
 	}
 }
 

@@ -25,10 +25,12 @@ func textOf(t *testing.T, r *doctor.Report, o doctor.Render) string {
 
 // A check that no server passes is not counted as passed, and each skip reason is printed once.
 func TestText(t *testing.T) {
+	const upgrade = "     hint: upgrade this server to 2.15.4 or newer, which closes known holes: an older account JWT replaces a newer one, " +
+		"which can undo a revocation; the signer of an encrypted callout response is not checked"
 	old := func(names ...string) func(*doctor.Snapshot) {
 		return func(s *doctor.Snapshot) {
 			for _, name := range names {
-				onEach(s, name, func(s *doctor.Server) { s.Version = "2.14.2" })
+				onEach(s, name, func(s *doctor.Server) { s.Version = "2.14.11" })
 			}
 		}
 	}
@@ -47,12 +49,12 @@ func TestText(t *testing.T) {
 		}, "note", "D001 1, D002 3, D003 3, D004 3, D005 3, D006 3, D007 3"},
 		{"one below it", old("n2"), []string{
 			"FIT: 7 checks passed on 3 servers, 1 with advice",
-			"note D003 hardened version on n2: 2.14.2, below the hardened version (expected: >= 2.15.3 (advice))",
-			"     hint: upgrade this server to 2.15.3 or newer, which closes known holes",
+			"note D003 hardened version on n2: 2.14.11, below the hardened version (expected: >= 2.15.4 (advice))",
+			upgrade,
 		}, "on n1", "D001 1, D002 3, D003 2, D004 3, D005 3, D006 3, D007 3"},
 		{"all below it", old("n1", "n2", "n3"), []string{
-			"note D003 hardened version on n1, n2, n3: 2.14.2, below the hardened version (expected: >= 2.15.3 (advice))",
-			"     hint: upgrade this server to 2.15.3 or newer, which closes known holes",
+			"note D003 hardened version on n1, n2, n3: 2.14.11, below the hardened version (expected: >= 2.15.4 (advice))",
+			upgrade,
 		}, "pass D003", "D002 3, D004 3, D005 3, D006 3, D007 3"}, // not D001: the edited version contradicts the INFO of the connected server
 		{"nobody answers", func(s *doctor.Snapshot) { s.Varz.Answers, s.Routez.Answers = nil, nil }, []string{
 			"UNKNOWN: 7 checks could not run",

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites>
-  <testsuite id="0" name="cotalctl audit: generic" package="generic" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="102" failures="3" errors="0" skipped="1" time="0">
+  <testsuite id="0" name="cotalctl audit: generic" package="generic" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="104" failures="3" errors="0" skipped="1" time="0">
     <properties></properties>
     <testcase classname="generic.A001" name="A001 may publish or subscribe to everything" time="0"></testcase>
     <testcase classname="generic.A002" name="A002 can read the answers that others get: worker" time="0">
@@ -112,6 +112,8 @@
     <testcase classname="generic.A118" name="A118 no row serves an owner" time="0"></testcase>
     <testcase classname="generic.A119" name="A119 a withdrawn grant is still given" time="0"></testcase>
     <testcase classname="generic.A120" name="A120 the built-in contract has changed since it was copied" time="0"></testcase>
+    <testcase classname="generic.A121" name="A121 something that logins depend on expires soon" time="0"></testcase>
+    <testcase classname="generic.A122" name="A122 the server&#39;s version has known security holes" time="0"></testcase>
     <system-out>error A001 worker: m; waived until 2031-01-01: until the move&#xA;error A004 UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA: reaches every bucket; entry $KV.&gt;; at /elsewhere/carol.creds; in the baseline&#xA;warning A010 worker: m&#xA;note A100 server: ECHO, OTHER of row Q; entry y&#xA;note A100 worker: ECHO of row R; entry x&#xA;</system-out>
     <system-err></system-err>
   </testsuite>

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/calls"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
@@ -103,7 +104,7 @@ func TestSeedOfAnotherUser(t *testing.T) {
 
 func TestLongCredential(t *testing.T) {
 	s := natstest.Start(t)
-	s.SetControlLine(t, defaultConnectLine)
+	s.SetControlLine(t, inventory.DefaultControlLine)
 	for size, refused := range map[int]bool{100: false, 4000: true} {
 		c := s.User(t, jwt.Permissions{Pub: jwt.Permission{Allow: []string{strings.Repeat("a", size)}}})
 		notes, errs := read(t, c, s.Account.JWT(t)).Describe().Partial, s.Login(t, c)

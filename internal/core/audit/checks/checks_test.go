@@ -64,6 +64,7 @@ func TestTraits(t *testing.T) {
 			want = append(want, c.Code)
 		}
 	}
+	want = append(want, "A121", "A122")
 	if diff := cmp.Diff(want, outside); diff != "" {
 		t.Errorf("outside a contract (-want +got):\n%s", diff)
 	}

@@ -3,7 +3,7 @@ package checks_test
 import (
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
+	"flag"
 	"path"
 	"path/filepath"
 	"slices"
@@ -36,7 +36,7 @@ var exampleClock = time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
 //	nats.conf, baseline.json, fixtures.yaml                   as they are
 //	copy.diff                                                 one hunk, which is applied to the files of cotal-v0.5
 //	running.conf                                              the users that are connected
-//	flags                                                     --control-line N
+//	flags                                                     --control-line N or --server-version VERSION
 //
 // <account> and the other names in signExample stand for public keys, and <account.jwt> for the signed account.yaml.
 func readExample(t *testing.T, code string) *txtar.Archive {
@@ -96,10 +96,10 @@ func auditContract(t *testing.T, a *txtar.Archive, cfg audit.Config) *audit.Repo
 func auditExample(t *testing.T, a *txtar.Archive, side string) *audit.Report {
 	files := sideFiles(a, side)
 	cfg := audit.Config{Now: exampleClock, Contract: exampleContract(t, files)}
-	if flags := takeFile(files, "flags"); flags != "" {
-		_, err := fmt.Sscanf(flags, "--control-line %d", &cfg.ControlLine)
-		Must(t, err)
-	}
+	flags := flag.NewFlagSet("audit", flag.ContinueOnError)
+	flags.IntVar(&cfg.ControlLine, "control-line", 0, "")
+	flags.StringVar(&cfg.ServerVersion, "server-version", "", "")
+	Must(t, flags.Parse(strings.Fields(takeFile(files, "flags"))))
 	if len(files) == 0 {
 		return auditContract(t, a, cfg)
 	}

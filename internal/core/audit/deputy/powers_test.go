@@ -85,7 +85,7 @@ func measuredCells(t *testing.T, at int) map[string]map[string]string {
 
 // Each grant gives the expected deputy classes, target subjects and stores.
 func TestDeputyClasses(t *testing.T) {
-	free := []string{"$GR.>", "$JS.>", "_GR_.>", "_R_.>"}
+	free := []string{"$JS.ACK.>", "_GR_.>", "_R_.>"}
 	both := []string{"LOG", "SAFE"}
 	for _, tt := range []struct {
 		name    string
