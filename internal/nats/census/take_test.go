@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
@@ -64,7 +65,7 @@ func TestConnectionsInPages(t *testing.T) {
 	account := servers[0].NewAccount(t, "BUSY")
 	user := account.User(t, jwt.Permissions{})
 	want := map[string][]uint64{}
-	for i, clients := range []int{1, pageSize, 2*pageSize - overlap + 1} {
+	for i, clients := range []int{1, PageSize, 2 * PageSize} {
 		s := servers[i]
 		for range clients {
 			want[s.ID()] = append(want[s.ID()], must.Get(s.Connect(t, user).GetClientID()))
@@ -77,4 +78,22 @@ func TestConnectionsInPages(t *testing.T) {
 		got[c.Server] = append(got[c.Server], c.CID)
 	}
 	wantEqual(t, "connections by server", want, got)
+}
+
+func TestConnectionsCloseBetweenPages(t *testing.T) {
+	t.Parallel()
+	const closing = PageSize / 2
+	s := natstest.Start(t)
+	user := s.User(t, jwt.Permissions{})
+	var conns []*nats.Conn
+	for range 2 * PageSize {
+		conns = append(conns, s.Connect(t, user))
+	}
+	want := slice.Map(conns, func(nc *nats.Conn) uint64 { return must.Get(nc.GetClientID()) })
+	relay := natstest.Closing(t, s.Server, conns[:closing])
+	nc := natstest.Must(natstest.Dial(relay, s.System.User(t, jwt.Permissions{}).Option()))(t)
+	defer nc.Close()
+	all := natstest.Must(Take(t.Context(), nc, natstest.Patience, time.Now))(t).Audience(nc)
+	got := natstest.Must(all.Connections(t.Context(), AllConnections, map[string]any{"acc": s.Account.PublicKey()}))(t)
+	wantEqual(t, "connections", want, slice.Map(got, func(c Connection) uint64 { return c.CID }))
 }
