@@ -86,13 +86,16 @@ func (j *judging) watch() *watch {
 	if j.snap.Health != nil {
 		rounds = append(rounds, j.snap.Health.Loaded...)
 	}
+	var accounts []*Accountz
 	for _, r := range rounds {
 		for _, m := range j.usable() {
 			if a, _ := r.good(m.ID); a != nil && a.Claims != nil {
 				j.watchAccount(w, a)
+				accounts = append(accounts, a)
 			}
 		}
 	}
+	j.watchExporters(w, accounts)
 	for _, id := range slices.Concat(j.snap.Identities, j.snap.Named) {
 		if id.Authority != (Expiry{}) {
 			w.add("authority of the servers", true, id.Authority)
@@ -116,5 +119,26 @@ func (j *judging) watchAccount(w *watch, a *Accountz) {
 			needed = own && j.importStatus(a.Key, a.Claims.Activated[e.Name]) == Fail
 		}
 		w.add("account "+a.label(), needed, e)
+	}
+}
+
+// watchExporters adds the accounts that those of the contract or policy import from. Once one has expired, none of its users can serve them.
+func (j *judging) watchExporters(w *watch, accounts []*Accountz) {
+	if len(j.expect.Keys)+len(j.expect.Served) == 0 {
+		return
+	}
+	needed := map[string]bool{}
+	for _, a := range accounts {
+		if !j.counts(a.Key) {
+			continue
+		}
+		for key, subjects := range a.Claims.Imported {
+			needed[key] = needed[key] || j.importStatus(a.Key, subjects) == Fail
+		}
+	}
+	for _, a := range accounts {
+		if need, exports := needed[a.Key]; exports {
+			w.add("account "+a.label(), need, slice.Filter(a.Claims.Expiries, func(e Expiry) bool { return e.Kind == expiry.Account })...)
+		}
 	}
 }

@@ -35,6 +35,7 @@ type Claims struct {
 
 	Expiries  []Expiry            `json:"expiries,omitempty"`  // of the account and its activation tokens, the earliest first
 	Activated map[string][]string `json:"activated,omitempty"` // by the name of such an activation, the import's subjects in both accounts
+	Imported  map[string][]string `json:"imported,omitempty"`  // by the key of the exporting account, the imports' subjects in both accounts
 }
 
 // Signer is a signing key of an account.
@@ -94,6 +95,7 @@ func claimsIn(token string, c *jwt.AccountClaims) Claims {
 	maps.Copy(out.Revocations, c.Revocations)
 	out.Expiries = expiries(expiry.OfAccount(c))
 	out.Activated = activated(c, out.Expiries)
+	out.Imported = importsByExporter(c)
 	for _, key := range slices.Sorted(maps.Keys(c.SigningKeys)) {
 		s := Signer{Key: key, Publish: ReachUnset, Subscribe: ReachUnset}
 		if scope, ok := c.SigningKeys.GetScope(key); ok && scope != nil {
@@ -122,6 +124,19 @@ func activated(c *jwt.AccountClaims, ends []Expiry) map[string][]string {
 		name := string(in.Subject)
 		if known, expires := subjects[name]; expires {
 			subjects[name] = sortedSet(append(known, nonEmpty(name, string(in.LocalSubject), in.GetTo())...))
+		}
+	}
+	return subjects
+}
+
+func importsByExporter(c *jwt.AccountClaims) map[string][]string {
+	if len(c.Imports) == 0 {
+		return nil
+	}
+	subjects := map[string][]string{}
+	for _, in := range c.Imports {
+		if in != nil {
+			subjects[in.Account] = sortedSet(append(subjects[in.Account], nonEmpty(string(in.Subject), string(in.LocalSubject), in.GetTo())...))
 		}
 	}
 	return subjects
