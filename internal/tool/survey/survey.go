@@ -35,10 +35,11 @@ type survey struct {
 	wait time.Duration
 	all  census.Audience
 
-	brokers   []*census.Census
-	known     map[string]*account // by name or key
-	connected []census.Connection
-	streams   map[[2]string]bool // by account and name
+	brokers      []*census.Census
+	known        map[string]*account // by name or key
+	connected    []census.Connection
+	lacksServers bool               // a server may not have answered
+	streams      map[[2]string]bool // by account and name
 }
 
 // Read asks the servers behind a connection, and those at its other URLs, to which dial connects. An ordinary login shows only the streams
@@ -61,7 +62,9 @@ func Read(ctx context.Context, nc *nats.Conn, dial func(url string) (*nats.Conn,
 		i := slices.IndexFunc(nc.Opts.Servers, func(url string) bool { return greeting.Address(url) == at.Address })
 		asked := slices.ContainsFunc(s.brokers, func(c *census.Census) bool { return c.Has(at.Found.ID) })
 		if at.Found.ID != "" && i >= 0 && !asked {
-			s.note("the server at "+at.Address, s.readOther(dial, nc.Opts.Servers[i]))
+			err := s.readOther(dial, nc.Opts.Servers[i])
+			s.note("the server at "+at.Address, err)
+			s.lacksServers = s.lacksServers || err != nil
 		}
 	}
 	s.noteLeaves()
@@ -120,13 +123,14 @@ func (s *survey) noteLeaves() {
 		leaves = sorted.Set(leaves, sorted.Values(census.Names(slice.Filter(c.Servers, c.OwnLogins))))
 	}
 	if len(leaves) > 0 {
+		s.lacksServers = true
 		s.Unseen = append(s.Unseen, "the users behind the leaf node connections with "+textfmt.Some(leaves, 5))
 	}
 }
 
 // noteVersions lists the servers' versions, unless a server may be missing or behind a leaf node connection.
 func (s *survey) noteVersions() {
-	if len(s.Unread)+len(s.Unseen) > 0 {
+	if s.lacksServers {
 		return
 	}
 	for _, c := range s.brokers {
@@ -190,8 +194,10 @@ func (s *survey) count() (census.Trust, error) {
 	missing := append(slice.Map(c.Absent(), census.Absentee.String), c.Regions()...)
 	switch {
 	case len(missing) > 0:
+		s.lacksServers = true
 		s.Unread = append(s.Unread, "some servers have not answered: "+textfmt.Some(missing, 5))
 	case slices.ContainsFunc(c.Clusters(), func(cluster *census.Cluster) bool { return !cluster.Proven() }):
+		s.lacksServers = true
 		s.Unread = append(s.Unread, "some servers may not have answered; cotalctl doctor --contract none says why")
 	}
 	if c.Connected.System == "" {

@@ -40,6 +40,11 @@ const (
 	foreignInbox = "subscribes to the inbox of another connection; its own is "
 )
 
+// defaultInboxes has those of requests, and last the short one of push consumers and of old clients.
+func defaultInboxes() []target {
+	return []target{{subject.Sub, "_INBOX.{}.>", readsAnswers}, {subject.Sub, "_INBOX_{}.>", readsAnswers}, {subject.Sub, "_INBOX.{}", readsAnswers}}
+}
+
 func foreignInboxes(s *Set) (hits []Hit) {
 	if declared := s.Inbox(); declared != "" {
 		return s.declaredInboxes(declared)
@@ -49,7 +54,7 @@ func foreignInboxes(s *Set) (hits []Hit) {
 		own = grantee.OwnInbox + nonce + ".>"
 	}
 	for g := range s.Allows(subject.Sub) {
-		targets := []target{{subject.Sub, "_INBOX.{}.>", readsAnswers}, {subject.Sub, "_INBOX_{}.>", readsAnswers}}
+		targets := defaultInboxes()
 		if first, _, _ := strings.Cut(string(g.Pattern), "."); begins(g, grantee.OwnInbox) && first+".>" != own {
 			targets = []target{{subject.Sub, "*.>", foreignInbox + own}}
 		}
@@ -83,7 +88,7 @@ func (s *Set) declaredInboxes(own subject.Pattern) (hits []Hit) {
 			hits = append(hits, when(says != "", Hit{Grant: g, Severity: Warning, Says: says, Fix: fix, At: s.policyLine(g)})...)
 			continue
 		}
-		targets := []target{{subject.Sub, "_INBOX.{}.>", readsAnswers}, {subject.Sub, "_INBOX_{}.>", readsAnswers}}
+		targets := defaultInboxes()
 		for _, p := range s.Contract.InboxesUnder(g.Pattern) {
 			if family := p.InboxFamily(); family != "" {
 				targets = append(targets, target{subject.Sub, family, "reads the answers that users of profile " + p.Name + " get"})

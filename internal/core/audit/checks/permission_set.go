@@ -86,26 +86,35 @@ type target struct {
 // reaching returns one hit per grant, for the first target that the grant reaches.
 func (s *Set) reaching(grants []subject.Grant, targets ...target) (hits []Hit) {
 	for _, g := range grants {
-		for _, t := range targets {
-			if t.dir != g.Dir {
-				continue
-			}
-			if witness, ok := s.Reaches(g, s.family(t.family)); ok {
-				hits = append(hits, Hit{Grant: g, Witness: witness, Says: t.says, Where: s.reachesWhere(g, targets)})
-				break
-			}
+		if h, found := s.firstReached(g, targets); found {
+			hits = append(hits, h)
 		}
 	}
 	return hits
 }
 
-// reachesWhere returns the fact without which a grant reaches none of the targets, or nil.
-func (s *Set) reachesWhere(g subject.Grant, targets []target) *serverfacts.Fact {
-	overlaps := func(t target) bool { return t.dir == g.Dir && subject.Overlaps(g.Pattern, s.family(t.family)) }
-	if g.Dir != subject.Sub || slices.ContainsFunc(targets, overlaps) {
-		return nil
+// firstReached prefers a target that the grant reaches on every server to one that only its final "*" admits.
+func (s *Set) firstReached(g subject.Grant, targets []target) (first Hit, found bool) {
+	for _, t := range targets {
+		if t.dir != g.Dir {
+			continue
+		}
+		family := s.family(t.family)
+		witness, reaches := s.Reaches(g, family)
+		if !reaches {
+			continue
+		}
+		h := Hit{Grant: g, Witness: witness, Says: t.says}
+		if g.Dir != subject.Sub || subject.Overlaps(g.Pattern, family) {
+			return h, true
+		}
+		if !found {
+			h.Where = serverfacts.FinalStarAdmitsDeeper
+			first = h
+			found = true
+		}
 	}
-	return serverfacts.FinalStarAdmitsDeeper
+	return first, found
 }
 
 // family turns text into a pattern. It replaces each {} by a token that no permission entry names, so only a wildcard matches it.
