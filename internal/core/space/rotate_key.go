@@ -253,13 +253,21 @@ type Delivered struct {
 func (s *Space) addDelivered(k *keyRotation, act *provision.Action, abandon bool, delivered []Delivered) {
 	var held []Delivered
 	place := func(file Delivered) [2]string { return [2]string{filepath.Dir(file.Path), file.User} }
+	works := func(file Delivered) bool {
+		return file.Expires >= s.env.Now().Unix() && !jwtplan.IsRevoked(k.account.Claims.Revocations, file.Issued)
+	}
+	var listed map[string]*keydir.Member
+	if roster, err := s.dir.Roster(s.name); err == nil { // without it, no file counts as renewed
+		listed = roster.Users
+	}
 	renewed := map[[2]string]bool{}
 	for _, file := range delivered {
-		renewed[place(file)] = renewed[place(file)] || file.Issuer != k.rotation.Old
+		name := filepath.Base(file.Path)
+		ownName := listed[strings.TrimSuffix(name, filepath.Ext(name))] != nil // the one that apply writes, and clients read
+		renewed[place(file)] = renewed[place(file)] || ownName && file.Issuer == k.rotation.New && works(file)
 	}
 	for _, file := range delivered {
-		works := file.Expires >= s.env.Now().Unix() && !jwtplan.IsRevoked(k.account.Claims.Revocations, file.Issued)
-		if works && file.Issuer == k.rotation.Old {
+		if works(file) && file.Issuer == k.rotation.Old {
 			if !renewed[place(file)] { // otherwise it is a saved copy
 				held = append(held, file)
 			}

@@ -72,9 +72,8 @@ func checkRevoked(at target.State, next *contract.Contract, path string, text []
 		renamed := after.Of(listed) != is.Name || len(is.Tags) != len(was.Tags)
 		relists := func(other string) bool {
 			parts := strings.Split(other, ".")
-			lacks := func(value string) bool { return !slices.Contains(parts[1:], value) }
 			hasNewForm := after.Of(parts[0]) == is.Name && len(parts[1:]) == len(is.Tags)
-			return hasNewForm && !slices.ContainsFunc(strings.Split(name, ".")[1:], lacks)
+			return hasNewForm && keepsValues(was.Tags, strings.Split(name, ".")[1:], is.Tags, parts[1:])
 		}
 		if renamed && !slices.ContainsFunc(logins.Names, relists) {
 			form := strings.Join(append([]string{is.Name}, slice.Map(is.Tags, strings.ToUpper)...), ".")
@@ -83,4 +82,20 @@ func checkRevoked(at target.State, next *contract.Contract, path string, text []
 		}
 	}
 	return nil
+}
+
+// keepsValues reports whether the new name of a login has the old name's value for each tag that the two have in common.
+func keepsValues(oldTags, oldValues, newTags, newValues []string) bool {
+	common := 0
+	for i, tag := range newTags {
+		at := slices.Index(oldTags, tag)
+		if at < 0 {
+			continue
+		}
+		if oldValues[at] != newValues[i] {
+			return false
+		}
+		common++
+	}
+	return common > 0
 }

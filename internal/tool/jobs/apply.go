@@ -11,11 +11,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
@@ -112,7 +114,7 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 	return plan, cmp.Or(err, a.handOut(delivery, *req, string(asked)))
 }
 
-// checkLeftOut refuses a policy from which an included file has dropped out by a slip, if that revokes a listed user.
+// checkLeftOut refuses a policy from which an included file has dropped out by a slip, if that can lock somebody out.
 func checkLeftOut(into target.Target, req target.Request) error {
 	policy := req.Policy
 	text, _ := target.State{Home: into.Home(), Policy: policy.Name}.AppliedText() // the plan reports the error
@@ -124,11 +126,22 @@ func checkLeftOut(into target.Target, req target.Request) error {
 	if err == nil {
 		return nil
 	}
-	if rollout.DropsUsers(into, req) {
+	if locksOut(into, policy) {
 		return exit.Refused(err, "")
 	}
 	fmt.Fprintf(req.Notes, "cotalctl: warning: %s\n", err)
 	return nil
+}
+
+// locksOut reports whether a policy lacks a listed user or a profile of the applied one. A profile may have users that no file lists.
+func locksOut(into target.Target, policy *contract.Contract) bool {
+	applied, err := target.State{Home: into.Home(), Policy: policy.Name}.Applied()
+	if err != nil || applied == nil {
+		return true
+	}
+	applied = contract.Renamed(applied, policy)
+	_, unlisted := split(policy, listedIn(applied))
+	return len(unlisted) > 0 || slices.ContainsFunc(sorted.Keys(applied.Profiles), func(name string) bool { return policy.Profiles[name] == nil })
 }
 
 // withSecrets adds the delivery of Secrets to the target.

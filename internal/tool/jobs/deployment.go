@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
@@ -117,7 +118,7 @@ func (d *deployment) checkout(req target.Request, v versions) state.Checkout {
 	c := state.Checkout{Text: req.Text, Replace: req.Replace, Strict: d.job.Work.State != nil, Undoes: v.undoes}
 	c.Same = bytes.Equal(policyfiles.Plain(req.Text), policyfiles.Plain(d.applied))
 	c.Reverts = func() bool { return contract.EnvironmentOf(req.Policy) != "" && d.records.Reverts(req.Policy) }
-	c.AddsUsers = func() bool { return v.addsUsers(d.was.Undone) }
+	c.AdmitsUsers = func() bool { return v.admitsUsers(d.was.Undone) }
 	if d.job.InFile {
 		c.File = d.job.File
 	}
@@ -233,7 +234,8 @@ func (r recorded) wouldLoop() bool {
 
 // hasEffect is false for a contract that differs from the one in force only in its text, such as by a comment.
 func hasEffect(change *space.Change) bool {
-	return change.Plan.Pending() > 0 || slices.ContainsFunc(change.Assessed.Items, func(item apply.Item) bool { return item.Effect != apply.Note })
+	acts := func(a provision.Action) bool { return a.Action != provision.None && a.Kind != provision.KindContract }
+	return slices.ContainsFunc(change.Plan.Actions, acts) || len(change.Assessed.Items) > 0
 }
 
 // Provisioning plans provision space, with the same record and check as for a policy.
@@ -267,8 +269,8 @@ func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, er
 	if doubt != "" {
 		change.Assessed.Warn(apply.Note, apply.KindContract, from.Name, doubt)
 	}
-	provision := change.Apply
+	rest := change.Apply
 	write := func() error { return from.Records.WriteDeployment(record) }
-	change.Apply = func() error { return target.InTurn(write, provision) }
+	change.Apply = func() error { return target.InTurn(write, rest) }
 	return change, nil
 }

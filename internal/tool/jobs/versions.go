@@ -65,11 +65,12 @@ func (v versions) undoes(atFork func(name string) []byte) bool {
 	return slices.ContainsFunc(sorted.Keys(back), func(digest string) bool { return v.changes()[digest] != "" })
 }
 
-// addsUsers reports whether the run adds a user, apart from some changes.
-func (v versions) addsUsers(except []string) bool {
+// admitsUsers reports whether the run adds or changes a user, apart from some changes.
+func (v versions) admitsUsers(except []string) bool {
 	for digest, line := range v.changes() {
 		_, excepted := slices.BinarySearch(except, digest)
-		if !excepted && strings.HasPrefix(line, apply.Add+" "+apply.KindUser+" ") {
+		mark, rest, _ := strings.Cut(line, " ")
+		if !excepted && mark != apply.Remove && strings.HasPrefix(rest, apply.KindUser+" ") {
 			return true
 		}
 	}

@@ -28,8 +28,8 @@ type Checkout struct {
 	Strict bool
 	// Reverts reports whether it says the same as the version before the applied one, as after a commit for another environment. It may be nil.
 	Reverts func() bool
-	// AddsUsers reports whether it adds a user, other than one of a change that --previous has undone. It may be nil.
-	AddsUsers func() bool
+	// AdmitsUsers reports whether it adds or changes a user, other than one of a change that --previous has undone. It may be nil.
+	AdmitsUsers func() bool
 	// Undoes reports whether it takes back a change that came with a commit which it lacks. atFork reads a file, by its name or "" for
 	// the main one, as it was when the two histories parted; the text is nil if that is unknown. If atFork is nil, any change counts.
 	Undoes func(atFork func(name string) []byte) bool
@@ -146,7 +146,7 @@ func (p position) follow(was target.Commit) (next target.Commit, doubt string, e
 	case returns && p.Strict:
 		return was, "", refuseFile(p.File, errors.New("was replaced by --previous, --as-found or --replace, and has not changed since"),
 			"commit the policy that should be in force")
-	case returns && unchanged && p.AddsUsers != nil && p.AddsUsers():
+	case returns && unchanged && p.AdmitsUsers != nil && p.AdmitsUsers():
 		return was, "", refuseFile(p.File, fmt.Errorf("%w: a version with other users was applied without a commit", target.ErrOutdated),
 			"pull, or commit the policy that should be in force")
 	case returns:

@@ -168,7 +168,11 @@ func (s Start) misses(ctx context.Context, p Place) bool {
 // would miss the run.
 func (w *Workspace) CheckFirst(ctx context.Context, s Start) error {
 	here := Place{Dir: w.Dir, Target: w.Target}
+	chosen := w.named || w.State != nil || !w.isDir() || s.Instead == nil
 	if here.holds(s.Name) {
+		if !chosen {
+			w.warnOfServed(ctx, s)
+		}
 		return nil
 	}
 	known := Deployments(s.Name, filepath.Dir(s.File), ".")
@@ -177,12 +181,7 @@ func (w *Workspace) CheckFirst(ctx context.Context, s Start) error {
 			known = append(known, p)
 		}
 	}
-	chosen := w.named || w.State != nil || !w.isDir() || s.Instead == nil
-	rivals := slice.Filter(known, func(p Place) bool {
-		namesake := s.File != "" && p.ofContract
-		sameEnvironment := s.Environment == "" || cmp.Or(p.Environment, s.Environment) == s.Environment
-		return p.Flags() != w.place().Flags() && sameEnvironment && !namesake
-	})
+	rivals := w.rivals(s, known)
 	if len(rivals) == 0 && !chosen { // whoever keeps one environment in a configuration or a store does not mean a directory for the next
 		rivals = slice.Filter(known, func(p Place) bool { return p.Dir == "" })
 	}
@@ -205,6 +204,26 @@ func (w *Workspace) CheckFirst(ctx context.Context, s Start) error {
 	}
 	return exit.Refused(fmt.Errorf("%s, and this run would start a second deployment; nothing was changed", s.appliedTo(served)),
 		"for a second one, add --dir "+show.Arg(w.Dir)+"; otherwise "+instead)
+}
+
+// rivals returns the other places that have the deployment of a run.
+func (w *Workspace) rivals(s Start, known []Place) []Place {
+	return slice.Filter(known, func(p Place) bool {
+		namesake := s.File != "" && p.ofContract
+		sameEnvironment := s.Environment == "" || cmp.Or(p.Environment, s.Environment) == s.Environment
+		return p.Flags() != w.place().Flags() && sameEnvironment && !namesake
+	})
+}
+
+// warnOfServed is for each later run on a default directory that no server has. The place that seemed a trial may have been the real one,
+// with its broker stopped.
+func (w *Workspace) warnOfServed(ctx context.Context, s Start) {
+	traced := slice.Filter(traces(s.Name, filepath.Dir(s.File)), func(p Place) bool { return p.Dir != "" && p.holds(s.Name) })
+	served := slice.Filter(w.rivals(s, traced), func(p Place) bool { return s.misses(ctx, p) })
+	if len(served) > 0 && w.Known(ctx) == "" {
+		fmt.Fprintf(w.notes, "cotalctl: warning: %s, and those servers do not get this run; it goes to %s, which no server has\n",
+			s.appliedTo(served), show.Path(w.Dir))
+	}
 }
 
 func (s Start) appliedTo(places []Place) string {
