@@ -32,7 +32,7 @@ func ScriptParams(t *testing.T, dir string) testscript.Params {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": Exits, "lacks": lacks, "onlynone": onlyNone, "sameas": sameAs, "truncate": truncate, "edit": Edit, "encode": encode,
 			"nscstore": nscStore, "certificate": certificate, "identities": identities, "refmesh": referenceMesh,
-			"hasmode": hasMode, "dayafter": dayAfter,
+			"hasmode": hasMode, "dayafter": dayAfter, "expires": expires,
 		},
 		Condition: func(name string) (bool, error) {
 			holds, known := map[string]bool{"root": os.Geteuid() == 0, "long": tier.Long}[name]

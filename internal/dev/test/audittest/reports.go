@@ -82,12 +82,13 @@ func Judged(t testing.TB, c *contract.Contract, uc *jwt.UserClaims) *audit.Repor
 	return r
 }
 
-// Codes lists the distinct codes of a report. It leaves out A100, A053, gaps, declared findings and deputy findings, which accompany
-// most others.
+// Codes lists the distinct codes of a report. It leaves out A100, A053, A122, gaps, declared findings and deputy findings, which
+// accompany most others.
 func Codes(r *audit.Report) []string {
 	out := []string{}
 	for _, f := range r.Findings {
-		if f.Code != "A100" && f.Code != "A053" && !IsDeputy(f.Code) && !IsDeclared(f) && !IsGap(f) && !slices.Contains(out, f.Code) {
+		accompanies := slices.Contains([]string{"A053", "A100", "A122"}, f.Code)
+		if !accompanies && !IsDeputy(f.Code) && !IsDeclared(f) && !IsGap(f) && !slices.Contains(out, f.Code) {
 			out = append(out, f.Code)
 		}
 	}
