@@ -131,7 +131,7 @@ func transferDurableReplicas(t *guarantee.T, h transferHarness) {
 
 // transferUnfitServer has a profile whose full credentials are too long for the target.
 func transferUnfitServer(t *guarantee.T, h transferHarness) {
-	s := transferOnto(t, h, transferSetup{config: "max_control_line: 4096\n"})
+	s := transferOnto(t, h, transferSetup{config: natstest.ConnectSetting() + ": 4096\n"})
 	long := strings.Repeat("x", 200)
 	var subjects []string
 	for n := range 25 {

@@ -112,7 +112,7 @@ func TestGateOfCluster(t *testing.T) {
 		natstest.OK(t, small.ReloadOptions(opts))
 	}
 	reload(9000)
-	refused("FAIL D004 " + natstest.ConnectSetting() + " on n2: 9000 (expected: >= ")
+	refused("FAIL D004 max_control_line on n2: 9000 (expected: >= ")
 	reload(keydir.DefaultMaxControlLine)
 	servers[2].Shutdown()
 	servers[2].WaitForShutdown()
@@ -179,7 +179,7 @@ func TestGateTakes(t *testing.T) {
 	mint := []string{"mint", "agent", "--dir", dir, "--set", "owner=local", "--set", "actor=alice", "--set", "uid=" + strings.Repeat("a", 26),
 		"--set", "allowSubscribe=" + strings.Join(channels, ","), "--gate", "64000", "-o", file}
 	_, stderr := rig.Command(t, 3, append(mint, "--server", s.ClientURL())...)
-	if !strings.Contains(stderr, "FAIL D004 "+natstest.ConnectSetting()+" on n1: 20000 (expected: >= ") {
+	if !strings.Contains(stderr, "FAIL D004 max_control_line on n1: 20000 (expected: >= ") {
 		t.Errorf("got %s, want the server's bound", stderr)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {

@@ -76,7 +76,7 @@ func TestDoctorWatch(t *testing.T) {
 	small.Port = port
 	natstest.LimitLines(small, 4096)
 	rig.StartNode(t, small)
-	await(" NOT FIT: 1 check failed on n1; failed: D004 " + natstest.ConnectSetting() + " on n1")
+	await(" NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1")
 	cancel()
 	if err := <-ended; err == nil || jobs.CodeOf(err) != exit.CodeFindings {
 		t.Errorf("got %v, want the exit code of the last round", err)

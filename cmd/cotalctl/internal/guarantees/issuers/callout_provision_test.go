@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
@@ -24,6 +25,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 const (
@@ -228,6 +230,9 @@ func TestCalloutProvisionTriesTheRunningServer(t *testing.T) {
 		s.serve(url)
 		for range 2 { // the first run repairs the file
 			s.provision(code, map[int]string{0: "are applied on", 3: "not active on"}[code], "--write", "--server", url)
+			if lost == "max_control_line.*" && serverfacts.LimitsConnectSeparately.HoldsOn(server.VERSION) {
+				code = 0 // the server's default has room for a token
+			}
 		}
 	}
 }

@@ -57,7 +57,7 @@ func tokenLine(s *rig.PlaneShell, secret string) string {
 }
 
 func TestPlaneBelowTheFloor(t *testing.T) {
-	named := "D004 " + natstest.ConnectSetting() + " on n1: 9000 (expected: >= "
+	const named = "D004 max_control_line on n1: 9000 (expected: >= "
 	s := rig.NewPlaneShell(t)
 	setControlLine := planeNode(s)
 	s.Service("cotalctl plane evictor --auth-timeout 1ms --server " + s.Broker)
