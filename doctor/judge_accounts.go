@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // accountCase pairs the servers' answers about one account with the expectations for that account.
@@ -250,7 +251,11 @@ func (c *accountCase) users(id string) (out []Connection, why, hint string) {
 		}
 	}
 	if !c.listsAll(id, total) { // too many connections, or too many have closed meanwhile
-		return out, fmt.Sprintf("only %d of %d connections were checked", len(out), total), "run again, or list them with nats server report connections"
+		why = fmt.Sprintf("only %d of %d connections were checked", len(out), total)
+		if len(out) >= total {
+			why = census.ErrChurn.Error()
+		}
+		return out, why, "run again, or list them with nats server report connections"
 	}
 	return out, "", ""
 }
