@@ -24,6 +24,7 @@ func TestIncludesOfALink(t *testing.T) {
 		files    filetree.Files
 		included string
 		refusal  string
+		warning  string
 	}{
 		"only beside the target": {files: filetree.Files{"src/teams/a.yaml": a}, included: a},
 		"only beside the link":   {files: filetree.Files{"run/teams/b.yaml": b}, included: b},
@@ -39,7 +40,7 @@ func TestIncludesOfALink(t *testing.T) {
 		"a nested include":          {files: filetree.Files{"run/teams/a.yaml": "include: ../b.yaml\n", "run/b.yaml": b}, included: "include: ../b.yaml\n" + b},
 		"fewer beside the link":     {files: filetree.Files{"src/teams/a.yaml": a, "src/teams/b.yaml": b, "run/teams/a.yaml": a}, included: a + b},
 		"another text":              {files: filetree.Files{"src/teams/a.yaml": a, "run/teams/a.yaml": b}, refusal: differs},
-		"another name":              {files: filetree.Files{"src/teams/a.yaml": a, "run/teams/b.yaml": b}, refusal: differs},
+		"another name":              {files: filetree.Files{"src/teams/a.yaml": a, "run/teams/b.yaml": b}, included: a, warning: "b.yaml beside it is left out"},
 		"more beside the link":      {files: filetree.Files{"src/teams/a.yaml": a, "run/teams/a.yaml": a, "run/teams/b.yaml": b}, refusal: differs},
 		"in neither":                {refusal: "matches no file"},
 		"a link to nothing":         {files: filetree.Files{"run/teams/a.yaml": a, "run/teams/b.yaml": "-> gone.yaml"}, refusal: "cannot be read"},
@@ -51,12 +52,15 @@ func TestIncludesOfALink(t *testing.T) {
 			maps.Copy(files, tt.files)
 			filetree.Enter(t, files)
 			policy := must.Get(policyfiles.Read("run/policy.yaml"))
-			problems, _ := policyfiles.Problems(policy)
+			problems, warnings := policyfiles.Problems(policy)
 			if tt.refusal != "" {
 				if len(problems) != 1 || !strings.Contains(problems[0].What, tt.refusal) {
 					t.Errorf("got %v, want %q", problems, tt.refusal)
 				}
 				return
+			}
+			if tt.warning != "" && (len(warnings) != 1 || !strings.Contains(warnings[0].What, tt.warning)) {
+				t.Errorf("got %v, want the warning %q", warnings, tt.warning)
 			}
 			var included strings.Builder
 			for _, file := range policyfiles.List(policy)[1:] {

@@ -74,15 +74,19 @@ func TestLastingSettings(t *testing.T) {
 	const fewer = "streams: {S: {subjects: [s.a«, s.b|»]}}\nprofiles: {p: {publish: s.a}}"
 	full := observed(ten)
 	transform := adding("subject_transform: {src: s.>, dest: t.>}")
+	ofContract := func(c *assess.Change) { c.Revertible = false }
 	runCases(t, harms, []policyCase{
 		{"sealed", adding("sealed: true"), seen{full},
 			lines{"deletes S: sealing cannot be undone: the stream will never store or remove a message again (it holds 10 messages)"}},
 		{"asked for", adding("deny_purge: true"), seen{full}, lines{"note S: the new deny_purge cannot be undone"}},
 		{"on an adopted stream", adding("deny_purge: true"), seen{full, adopted}, lines{"deletes S: the new deny_purge cannot be undone"}},
-		{"no way back is promised", adding("deny_purge: true"), seen{full, adopted, func(c *assess.Change) { c.Revertible = false }},
+		{"no way back is promised", adding("deny_purge: true"), seen{full, adopted, ofContract},
 			lines{"note S: the new deny_purge cannot be undone"}},
 		{"can be undone", adding("allow_direct: true"), seen{full, adopted}, nil},
 		{"an adopted stream loses a subject", fewer, seen{full, adopted}, lines{"deletes S: would no longer store all of s.b"}},
+		{"it has never stored a message", fewer, seen{observed(nil), adopted}, lines{"deletes S: would no longer store all of s.b"}},
+		{"a contract takes subjects from a used one", fewer, seen{full, adopted, ofContract}, lines{"deletes S: would no longer store all of s.b"}},
+		{"a contract takes them from an unused one", fewer, seen{observed(nil), adopted, ofContract}, lines{"note S: would no longer store all of s.b"}},
 		{"an own stream loses a subject", fewer, seen{full}, nil},
 		{"transform", transform, seen{full},
 			lines{"note S: its stored messages keep their subjects, so a filter for the new ones passes them over"}},

@@ -45,7 +45,7 @@ func TestUnknownIsAtRisk(t *testing.T) {
 		{"subjects are not counted", withStream(limits, narrowed), seen{someWait, uncounted}, bound},
 		{"not counted, but none is stored", withStream(limits, narrowed),
 			seen{observed(ten, durable{name: "w", filters: "s.a s.c", pending: 3}), uncounted,
-				answered(assess.Question{Place: streamS, About: assess.Holds, Subjects: "s.c"}, assess.Answer{None: true})}, nil},
+				answered(assess.Question{Place: streamS, About: assess.Holds, Subjects: "s.c", Except: "s.a"}, assess.Answer{None: true})}, nil},
 		{"the server does not say which wait", withStream(limits, narrowed), seen{someWait, answered(lostWait, assess.Answer{})}, bound},
 		{"only kept subjects wait", withStream(limits, narrowed), seen{someWait, answered(lostWait, assess.Answer{None: true})}, nil},
 	})
