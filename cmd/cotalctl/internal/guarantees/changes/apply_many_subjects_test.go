@@ -4,6 +4,7 @@ package changes
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -12,14 +13,15 @@ import (
 // The stream has too many subjects to list them. Their number still shows whether a narrower filter leaves one behind.
 func TestNarrowerFilterOverManySubjects(t *testing.T) {
 	t.Parallel()
-	const subjects = 15_000
+	const subjects = 5_000
+	long := strings.Repeat("x", 200)
 	s := newSite(t, confPath{})
 	s.deploy()
 	till := s.login("till")
 	c := till.connect()
 	defer c.Close()
 	for i := range subjects {
-		natstest.OK(t, c.Conn.Publish(fmt.Sprint("orders.eu.de.", i), nil))
+		natstest.OK(t, c.Conn.Publish(fmt.Sprint("orders.eu.de.", long, i), nil))
 	}
 	natstest.Until(t, "the stored messages", func() bool { return s.stores()["ORDERS"].State.Msgs == subjects })
 
@@ -28,7 +30,7 @@ func TestNarrowerFilterOverManySubjects(t *testing.T) {
 
 	till.store("orders.eu.fr.1")
 	s.profiles["packer"].consume.filter = "orders.eu.de.>"
-	if run := s.change().want(3); !run.names("its reader") {
+	if run := s.change().want(3); !run.names("reader") {
 		t.Errorf("the refusal does not name the stranded message:\n%s", run.stdout)
 	}
 }

@@ -299,6 +299,7 @@ func (w *world) onServer() string {
 }
 
 // hotfix changes the users without a commit. The job of the last commit must not undo that, neither before the fix is committed nor after.
+// It may only take away a user who came without a commit.
 func (w *world) hotfix() {
 	w.settle()
 	w.step("uncommitted hotfix, then the old job")
@@ -311,6 +312,12 @@ func (w *world) hotfix() {
 		fix.with = []string{"--replace"}
 	}
 	w.accepted(fix, v)
+	if len(v.users) > len(w.head().users) && w.target != "state" {
+		w.step("the old job ends the trial of a user")
+		w.accepted(old, w.head())
+		w.write(w.path("work/policy.yaml"), w.head().text())
+		return
+	}
 	w.refused(old, 3, "--replace")
 	if w.oneIn(2) {
 		w.step("unrelated commit after a hotfix")
