@@ -182,7 +182,7 @@ func (i Item) consequence() string {
 func (i Item) Remedy() string {
 	switch i.Kind {
 	case Operator:
-		return "sign the operator again with a later expiry or none, as nsc edit operator --expiry 0 does, and restart the servers with that JWT"
+		return "sign the operator again with a later expiry or none, as nsc edit operator --expiry 0 does, and reload the servers with that JWT; older ones need a restart"
 	case Account:
 		return "sign the account again with a later expiry or none, as nsc edit account --expiry 0 does, and push it"
 	case Activation:

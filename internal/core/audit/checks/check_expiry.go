@@ -12,7 +12,7 @@ import (
 )
 
 var expiryChecks = []*Check{{
-	Code: "A121", Severity: Warning, Title: "something that logins depend on expires soon", Cite: fact("revocation"),
+	Code: "A121", Severity: Warning, Title: "something that logins depend on expires soon", Cite: fact("operator"),
 	Operator: func(ctx *Context, o *inventory.Operator) []Hit { return ctx.expiring(expiry.OfOperator(o.JWT)) },
 	Account: func(ctx *Context, a *inventory.Account) []Hit {
 		pending := func(i expiry.Item) bool { return i.State(ctx.Now) != expiry.Expired } // A044 and A042 report the others
