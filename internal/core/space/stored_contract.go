@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -248,6 +249,16 @@ type Source struct {
 	Texts   map[string][]byte // the files of a folder
 	Policy  []byte            // or the text of a policy
 	InForce bool
+}
+
+// DiffersFromStored is false if the files of the contract differ from those in force only in comments and layout.
+func (s *Space) DiffersFromStored() bool {
+	stored, err := s.recorded.version()
+	if err != nil || stored == "" {
+		return true
+	}
+	was, _ := contractTexts(s.recorded.earlier(stored).Contract) // without them it differs
+	return !maps.EqualFunc(was, s.texts, source.SaysTheSame)
 }
 
 // Source returns nil for a contract that is built in, or that only the directory has.

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"reflect"
-	"slices"
-	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
@@ -19,7 +17,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
@@ -232,12 +229,6 @@ func (r recorded) wouldLoop() bool {
 	return onlyLater && !r.Plan().Applied && state.IsTracked(r.req.Context, d.records.Path(target.DeploymentFile))
 }
 
-// hasEffect is false for a contract that differs from the one in force only in its text, such as by a comment.
-func hasEffect(change *space.Change) bool {
-	acts := func(a provision.Action) bool { return a.Action != provision.None && a.Kind != provision.KindContract }
-	return slices.ContainsFunc(change.Plan.Actions, acts) || len(change.Assessed.Items) > 0
-}
-
 // Provisioning plans provision space, with the same record and check as for a policy.
 func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, error) {
 	from := s.Source()
@@ -249,11 +240,7 @@ func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, er
 		return nil, err
 	}
 	checkout := state.Checkout{File: from.Path, Text: from.Policy, Texts: from.Texts, Same: from.InForce, Replace: c.Replace}
-	plan := sync.OnceValues(s.Provision)
-	checkout.Undoes = func(func(string) []byte) bool {
-		change, err := plan()
-		return err != nil || hasEffect(change)
-	}
+	checkout.Undoes = func(func(string) []byte) bool { return s.DiffersFromStored() }
 	var doubt string
 	record.Commit, doubt, err = checkout.Follow(env.Context, record.Commit)
 	if err != nil && CodeOf(err) == exit.CodeFindings {
@@ -262,7 +249,7 @@ func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, er
 	if err := unlessPlanned(err, c.PlanOnly, env.Notes); err != nil {
 		return nil, err
 	}
-	change, err := plan()
+	change, err := s.Provision()
 	if err != nil || record.Commit.ID == "" {
 		return change, err
 	}
