@@ -5,6 +5,8 @@ go 1.26.0
 require (
 	filippo.io/age v1.4.0
 	filippo.io/edwards25519 v1.2.0
+	filippo.io/hpke v0.4.0
+	filippo.io/nistec v0.0.4
 	github.com/alecthomas/kong v1.17.0
 	github.com/coder/websocket v1.8.17
 	github.com/coreos/go-oidc/v3 v3.22.0
@@ -44,8 +46,6 @@ require (
 )
 
 require (
-	filippo.io/hpke v0.4.0 // indirect
-	filippo.io/nistec v0.0.4 // indirect
 	github.com/BurntSushi/toml v1.6.0 // indirect
 	github.com/agnivade/levenshtein v1.2.2 // indirect
 	github.com/antithesishq/antithesis-sdk-go v0.9.0 // indirect

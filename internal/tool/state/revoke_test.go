@@ -35,6 +35,7 @@ func stateInMemory(t *testing.T) func(Access) *client {
 	for _, name := range []string{"HOME", "XDG_CACHE_HOME", "XDG_RUNTIME_DIR", "LocalAppData"} {
 		t.Setenv(name, home)
 	}
+	//lint:ignore SA1019 users have such keys
 	key := must.Get(age.GenerateX25519Identity())
 	empty := object{header: header{Schema: schema, Secret: newSecret(), Recipients: []string{key.Recipient().String()}}}
 	shared := &memoryStore{must.Get(empty.seal(t.Context()))}

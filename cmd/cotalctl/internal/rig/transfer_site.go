@@ -62,6 +62,7 @@ func (s TransferSite) Export() (r *backup.Reader) {
 	s.T.Helper()
 	ctx := s.T.Context()
 	store := cotaltest.Must(backup.Open(s.T.TempDir()))(s.T)
+	//lint:ignore SA1019 users have such keys
 	identity := cotaltest.Must(age.GenerateX25519Identity())(s.T)
 	w := cotaltest.Must(backup.Create(ctx, store, s.Name, time.Now(), []age.Recipient{identity.Recipient()}))(s.T)
 	s.With(func(opened *space.Space) { cotaltest.Must(opened.Export(w))(s.T) })

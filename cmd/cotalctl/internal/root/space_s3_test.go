@@ -128,6 +128,7 @@ func wantOrders(t *testing.T, url string, orders ...string) {
 func largePartInS3(t *testing.T) {
 	store, err := backup.Open("s3://backups/large")
 	natstest.OK(t, err)
+	//lint:ignore SA1019 users have such keys
 	identity, err := age.GenerateX25519Identity()
 	natstest.OK(t, err)
 	operator, err := nkeys.CreateOperator()

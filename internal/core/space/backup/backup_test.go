@@ -48,6 +48,7 @@ type site struct {
 }
 
 func newSite(t testing.TB) site {
+	//lint:ignore SA1019 users have such keys
 	return site{folder(t.TempDir()), must.Get(nkeys.CreateOperator()), must.Get(age.GenerateX25519Identity())}
 }
 
@@ -140,6 +141,7 @@ func TestOtherIdentityOrPlaceIsRefused(t *testing.T) {
 	s := newSite(t)
 	id := s.backUp(t, noon, "text")
 	r := must.Get(s.open(t))
+	//lint:ignore SA1019 users have such keys
 	wantError(t, r.Unlock(t.Context(), []age.Identity{must.Get(age.GenerateX25519Identity())}), exit.CodeFindings, "not encrypted for this identity")
 
 	ok(t, os.Rename(s.store.path("main/"+id), s.store.path("main/3"+id[1:]))) // an old backup posing as the newest

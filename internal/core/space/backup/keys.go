@@ -15,7 +15,6 @@ import (
 	"filippo.io/age/agessh"
 	"filippo.io/age/armor"
 	"filippo.io/age/plugin"
-	"filippo.io/age/tag"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
@@ -30,6 +29,7 @@ const (
 
 // NewIdentity writes a private key to a new file, as age-keygen does, and returns its recipient.
 func NewIdentity(path string) (string, error) {
+	//lint:ignore SA1019 every version of age and of cotalctl reads this kind of key
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", err
@@ -85,13 +85,15 @@ func ParseRecipients(ctx context.Context, text string) (all []age.Recipient, err
 func parseRecipient(ctx context.Context, key string) (age.Recipient, error) {
 	switch kind := key[:max(0, strings.LastIndexByte(key, '1'))]; { // Bech32 has no 1 after its separator
 	case strings.HasPrefix(key, "ssh-"):
+		//lint:ignore SA1019 users have such keys
 		return agessh.ParseRecipient(key)
 	case kind == "age":
+		//lint:ignore SA1019 users have such keys
 		return age.ParseX25519Recipient(key)
 	case kind == "age1pq":
 		return age.ParseHybridRecipient(key)
 	case kind == "age1tag", kind == "age1tagpq":
-		return tag.ParseRecipient(key)
+		return parseTagged(key)
 	}
 	recipient, err := plugin.NewRecipient(key, pluginUI(ctx))
 	return pluginRecipient{recipient}, err

@@ -60,6 +60,7 @@ func runPlugin() int {
 		fault = errors.New("the token is not plugged in")
 	}
 	p.HandleRecipient(func(data []byte) (age.Recipient, error) {
+		//lint:ignore SA1019 users have such keys
 		return must.Get(age.ParseX25519Recipient(string(data))), fault
 	})
 	p.HandleIdentity(func(data []byte) (age.Identity, error) {
@@ -106,6 +107,7 @@ func lockedSSHKey(key crypto.Signer) personalKey {
 
 // lockedAgeKey is what age -p makes of a key, but takes less work to open.
 func lockedAgeKey() personalKey {
+	//lint:ignore SA1019 users have such keys
 	key, lock := must.Get(age.GenerateX25519Identity()), must.Get(age.NewScryptRecipient(passphrase))
 	lock.SetWorkFactor(1)
 	var text bytes.Buffer
@@ -129,6 +131,7 @@ func (k personalKey) withCRLF() personalKey {
 
 // pluginKey also returns a recipient of the same key that needs no plug-in.
 func pluginKey() (_ personalKey, native string) {
+	//lint:ignore SA1019 users have such keys
 	key := must.Get(age.GenerateX25519Identity())
 	native = key.Recipient().String()
 	return personalKey{plugin.EncodeIdentity("team", []byte(key.String())) + "\n", plugin.EncodeRecipient("team", []byte(native))}, native
@@ -268,6 +271,7 @@ func TestPluginAsRecipient(t *testing.T) {
 
 	// The way out needs no plug-in, and neither does a recipient with a tag.
 	point := must.Get(ecdh.P256().GenerateKey(rand.Reader)).PublicKey().Bytes()
+	//lint:ignore SA1019 users have such keys
 	tagged := must.Get(tag.NewClassicRecipient(append([]byte{2 + point[64]&1}, point[1:33]...))).String()
 	if out := without.sh(0, add+tagged+"; "+renew, "^age1tag1"); strings.Contains(out, "age-plugin") {
 		t.Errorf("a recipient with a tag needs a plug-in:\n%s", out)
