@@ -39,12 +39,12 @@ func findCauses(found []Finding) (everything bool) {
 
 // oncePerCause shortens the findings of a credential that another implementation has made, and that its user cannot change. The entries
 // that this implementation is known to add become one finding. Any other entry without a row keeps all its findings. The contract's notes
-// and warnings are left out, because they describe our own stores and services.
+// and warnings are left out, because they describe our own stores and services. So is what only a deny of ours would stop.
 func oncePerCause(h *grantee.Grantee, found []Finding) []Finding {
 	added := false
 	found = slices.DeleteFunc(found, func(f Finding) bool {
 		if f.Entry == "" || len(h.Rows[f.grant]) > 0 {
-			return f.Severity != Error || f.Entry != "" && f.Cause != f.Code
+			return f.Severity != Error || h.Maker.Keeps(f.Witness) || f.Entry != "" && f.Cause != f.Code
 		}
 		known := h.Maker.Adds(f.grant, h.Identity["principal"])
 		added = added || known

@@ -112,7 +112,7 @@ func TestSettingsOfRealServers(t *testing.T) {
 			}
 			var notes []string
 			for _, c := range r.Checks {
-				if c.Status == doctor.Pass && c.Hint != "" {
+				if c.Status == doctor.Pass && c.Hint != "" && c.ID != "D003" { // that is about the linked version
 					notes = append(notes, c.ID+" "+where(c))
 				}
 			}

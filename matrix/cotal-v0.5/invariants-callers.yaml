@@ -215,11 +215,11 @@
     - "$JS.FC.>"
   cite: "App. B Admin"
 
-# Only a warning: Appendix B grants these subjects, so the credentials of another implementation have them.
+# Appendix B grants these subjects, so the audit accepts them in a credential of the reference implementation.
 - code: C931
   kind: never
   title: an observer or admin sends no request that names the fan-out durable, except INFO
-  severity: warning
+  severity: error
   families:
     - "$JS.API.CONSUMER.CREATE.{CHAT}.fanout"
     - "$JS.API.CONSUMER.CREATE.{CHAT}.fanout.>"

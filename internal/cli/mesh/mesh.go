@@ -30,7 +30,7 @@ const (
 	folder = ".cotal"
 )
 
-var maker = &inventory.Maker{Name: Maker, Page: Page, Adds: adds,
+var maker = &inventory.Maker{Name: Maker, Page: Page, Adds: adds, Keeps: func(subject string) bool { return ofFanOut().MatchString(subject) },
 	Renew: "The mesh renews it: " + Renew + "; an agent's is minted again.", Provision: "Mint the agent with cotal mint and its flag --provision."}
 
 // adds reports whether it grants an entry. Its subjects name the holder, except in a subscription to event payloads.
@@ -47,6 +47,9 @@ var added = lazy.Regexp(`^(` + strings.Join([]string{
 	`\$JS\.API\.STREAM\.INFO\.(EVP|TASK)_.*`,
 	`\$JS\.API\.(DIRECT\.GET|STREAM\.INFO|STREAM\.MSG\.GET)\.(EPC|KV_cotal_(presence|channels|membership|delivery|accepted))_.*`,
 }, "|") + `)$`)
+
+// ofFanOut matches the requests that name the durable of our services. Appendix B grants them to observers and admins.
+var ofFanOut = lazy.Regexp(`^\$JS\.(API\.CONSUMER\.(CREATE|DELETE|MSG\.NEXT)|ACK)\.CHAT_[\w-]+\.fanout(\..*)?$`)
 
 // Conf returns the path of a mesh's server configuration.
 func Conf(dir string) string { return filepath.Join(dir, "auth", "server.conf") }

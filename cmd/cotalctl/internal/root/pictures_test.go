@@ -100,8 +100,9 @@ func TestPictureOfDoctor(t *testing.T) {
 			}
 		}
 	}
-	if healthy := settled("FIT: "); strings.Count(healthy, "\n") != 3 {
-		t.Errorf("a healthy cluster should get only the verdict, its basis and its servers:\n%s", healthy)
+	ofVersion := regexp.MustCompile(`(?m)^note D003 .*\n +hint: .*\n`)
+	if healthy := settled("FIT: "); strings.Count(ofVersion.ReplaceAllString(healthy, ""), "\n") != 3 {
+		t.Errorf("a healthy cluster should get only the verdict, its basis, a note on its version and its servers:\n%s", healthy)
 	}
 	opts := rig.NodeReload(t, servers[1])
 	opts.MaxControlLine = 4096

@@ -221,7 +221,7 @@ type reachKey struct {
 
 // Reserved lists the subjects that every supported server refuses as a reply or delivery subject (isReservedReply). Newer ones refuse all
 // below $JS.
-var Reserved = []subject.Pattern{"$JS.ACK.>", "_R_.>", "_GR_.>"}
+var Reserved = []subject.Pattern{subject.Ack + ">", "_R_.>", "_GR_.>"}
 
 func (all *Stores) reach(key reachKey) *Reach {
 	if r := all.reaches[key]; r != nil {

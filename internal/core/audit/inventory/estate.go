@@ -197,6 +197,8 @@ type Maker struct {
 	Renew, Provision string
 	// Adds reports whether it is known to grant a principal an entry that the contract does not.
 	Adds func(g subject.Grant, principal string) bool
+	// Keeps reports whether it leaves a subject open that the specification grants, and that only this contract denies.
+	Keeps func(subject string) bool
 }
 
 // AccountKey is the public key of the account that a user JWT names.

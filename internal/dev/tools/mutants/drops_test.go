@@ -30,13 +30,7 @@ import (
 // unneeded has the drops that pass the audit, each with the reason why nothing needs what it drops.
 var unneeded = map[string]string{
 	"AGENT-DENY-CREATE": "no row allows an agent what it denies, and A014 and COTAL-READ stop a row that would",
-
-	"OBSERVE-DENY-FANOUT":             beyondAppendixB,
-	"OBSERVE-DENY-FANOUT of admin":    beyondAppendixB,
-	"OBSERVE-DENY-FANOUT of observer": beyondAppendixB,
 }
-
-const beyondAppendixB = "Appendix B grants what it denies, so C931 only warns"
 
 // TestShippedDrops takes one row, or one profile of a row, from the text of Cotal v0.5. With SLOW=1, it loads and audits every mutant.
 // Otherwise it does so for a sample, and for those in which [drop.lacksGrant] finds nothing.
