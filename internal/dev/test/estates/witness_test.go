@@ -28,7 +28,7 @@ func (e *estate) tryWitness(f audit.Finding) error {
 		return errors.New("nothing to try")
 	case e.opts.MQTT.Port != 0 && e.probe("login", user) != nil:
 		return e.mqtt(f.Dir, user, strings.ReplaceAll(f.Witness, ".", "/"))
-	case f.Dir == "sub" && strings.HasSuffix(f.Entry, ".*"):
+	case f.Dir == "sub" && strings.HasSuffix(f.Entry, ".*") && strings.Count(f.Witness, ".") > strings.Count(f.Entry, "."):
 		return e.hearsThrough(user, strings.TrimSuffix(f.Entry, "*")+">", f.Witness)
 	case f.Dir == "pub" && strings.HasPrefix(f.Witness, "$JS.API."):
 		return e.reachesJetStream(user, f.Witness)

@@ -43,8 +43,7 @@ func (p *portPool) take(t testing.TB, n int) []int {
 		}
 		port := p.fresh[0]
 		p.fresh = p.fresh[1:]
-		if l, err := net.Listen("tcp", loopback(port)); err == nil { // another program may use it
-			l.Close()
+		if isFree(port) { // another program may use it
 			ports = append(ports, port)
 		}
 	}
@@ -76,6 +75,14 @@ func (p *portPool) refill() bool {
 		return true
 	}
 	return false
+}
+
+func isFree(port int) bool {
+	l, err := net.Listen("tcp", loopback(port))
+	if err == nil {
+		l.Close()
+	}
+	return err == nil
 }
 
 func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
