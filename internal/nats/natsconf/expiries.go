@@ -8,9 +8,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 )
 
-// Expiries returns those of the certificates that the configuration names, as far as their files can be read here. All certificates of a
+// Expiries returns those of the certificates that a configuration names, as far as their files can be read here. All certificates of a
 // chain are needed. Of several authorities only one is, so the last to expire stands for its file.
-func (c *Config) Expiries() (all expiry.List) {
+func Expiries(c *Config) (all expiry.List) {
 	for n := range c.Root.All() {
 		namesFile := n.Name == "cert_file" || n.Name == "ca_file"
 		if !namesFile || n.Unset || n.Shadowed || n.Text() == "" {

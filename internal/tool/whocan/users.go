@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
@@ -115,7 +116,7 @@ func dueInFiles(s *input.Input) (all expiry.List) {
 		all = append(all, slice.Filter(expiry.OfAccount(a.JWT), func(i expiry.Item) bool { return i.Kind == expiry.Activation })...)
 	}
 	for _, server := range s.Estate.Servers {
-		all = slice.AppendNew(all, server.Conf.Expiries()...)
+		all = slice.AppendNew(all, natsconf.Expiries(server.Conf)...)
 	}
 	return slice.Filter(all, func(i expiry.Item) bool { return i.State(s.Now) != expiry.Valid })
 }

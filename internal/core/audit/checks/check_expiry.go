@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/nats/expiry"
+	"github.com/cotalctl/cotalctl/internal/nats/natsconf"
 	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -18,7 +19,7 @@ var expiryChecks = []*Check{{
 		pending := func(i expiry.Item) bool { return i.State(ctx.Now) != expiry.Expired } // A044 and A042 report the others
 		return ctx.expiring(slice.Filter(expiry.OfAccount(a.JWT), pending))
 	},
-	Server: func(ctx *Context, s *inventory.Server) []Hit { return ctx.expiring(s.Conf.Expiries()) },
+	Server: func(ctx *Context, s *inventory.Server) []Hit { return ctx.expiring(natsconf.Expiries(s.Conf)) },
 	Why: "A valid credential does not log in once its account or a certificate of the server has expired. From nats-server " +
 		serverfacts.EnforcesOperatorExpiry.Releases[0].From + " on, the same holds for the operator. An import stops when its activation " +
 		"expires. The check reports the last 30 days of each, and at most the last third of a certificate's life.",

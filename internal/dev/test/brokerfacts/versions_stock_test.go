@@ -106,13 +106,13 @@ func (s *stock) user(edit ...func(*jwt.UserClaims)) natstest.Creds {
 // loginError returns what the server says to a login: "" if it succeeds.
 func (s *stock) loginError(c natstest.Creds) string {
 	s.t.Helper()
-	_, errs := s.Dial(s.t, c)
+	_, errs := natstest.DialProcess(s.t, s.Process, c)
 	return strings.Join(errs, "; ")
 }
 
 func (s *stock) raw(c natstest.Creds) *natstest.Raw {
 	s.t.Helper()
-	r, errs := s.Dial(s.t, c)
+	r, errs := natstest.DialProcess(s.t, s.Process, c)
 	if len(errs) > 0 {
 		s.t.Fatalf("login: got %v, want none", errs)
 	}

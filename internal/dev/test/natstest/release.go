@@ -27,8 +27,8 @@ func (p *Process) Reconfigure(text string) {
 	OK(p.t, os.WriteFile(p.config, []byte(Limited(text)), 0o600))
 }
 
-// Dial connects with the credential, and returns the server's error texts, which are empty if it let the credential in.
-func (p *Process) Dial(t testing.TB, c Creds) (*Raw, []string) {
+// DialProcess connects with the credential, and returns the server's error texts, which are empty if it let the credential in.
+func DialProcess(t testing.TB, p *Process, c Creds) (*Raw, []string) {
 	t.Helper()
 	r, reply := dialRaw(t, strings.TrimPrefix(p.URL(), "nats://"), c)
 	return r, reply.Errs
