@@ -107,12 +107,12 @@ func backAfter(killed time.Time, probe func() error) (back time.Duration, last e
 	return back, last
 }
 
-// durableServers returns the servers that have each agent's durables, and waits until every stream and consumer has all its replicas.
-func (s *outageSite) durableServers() (servers map[string]string) {
+// awaitReplicas waits until every stream has all its replicas, and every agent a replicated durable.
+func (s *outageSite) awaitReplicas() {
 	d := natstest.Must(keydir.Open(s.Dir))(s.T)
 	accounts := []nats.JetStreamContext{rig.Admin(s, d, s.Broker, "s0", ""), rig.Admin(s, d, s.Broker, "s0", "authority")}
 	natstest.Await(s, func() string {
-		servers = map[string]string{}
+		replicated := map[string]bool{}
 		for _, js := range accounts {
 			for stream := range js.StreamsInfo() {
 				if stream.Cluster == nil || stream.Cluster.Leader == "" {
@@ -125,24 +125,24 @@ func (s *outageSite) durableServers() (servers map[string]string) {
 				}
 				for c := range js.ConsumersInfo(stream.Config.Name) {
 					for _, name := range outageAgents {
-						if strings.Contains(c.Name, name) && c.Cluster != nil && len(c.Cluster.Replicas) == 0 {
-							servers[name] += " " + c.Cluster.Leader
+						if strings.Contains(c.Name, name) && c.Cluster != nil && len(c.Cluster.Replicas) > 0 {
+							replicated[name] = true
 						}
 					}
 				}
 			}
 		}
-		if len(servers) != len(outageAgents) {
-			return fmt.Sprint("the durables of all agents: ", servers)
+		if len(replicated) != len(outageAgents) {
+			return fmt.Sprint("the durables of all agents: ", replicated)
 		}
 		return ""
 	})
-	return servers
 }
 
 // outage kills one server, and checks what the probes and the agents see.
 func (s *outageSite) outage(i int) {
-	name, durables, probes := fmt.Sprint("n", i+1), s.durableServers(), s.probes()
+	s.awaitReplicas()
+	name, probes := fmt.Sprint("n", i+1), s.probes()
 	for what, probe := range probes {
 		cotaltest.Await(s.T, what+" before the kill", func() bool { return probe() == nil })
 	}
@@ -180,9 +180,9 @@ func (s *outageSite) outage(i int) {
 	}
 	for _, agent := range outageAgents {
 		said := s.others[agent].Output()[seen[agent]:]
-		got := strings.Count(said, `"warning"`) // an election can also delay a durable whose server runs
-		if got > 1 || got == 0 && strings.Contains(durables[agent], name) || strings.Count(said, `"code": "unavailable"`) != got {
-			s.Errorf("%s: %s has its durables on%s, want one warning with the code unavailable:%s", name, agent, durables[agent], said)
+		got := strings.Count(said, `"warning"`) // an election can delay a replicated durable
+		if got > 1 || strings.Count(said, `"code": "unavailable"`) != got {
+			s.Errorf("%s: %s may get one warning, with the code unavailable:%s", name, agent, said)
 		}
 	}
 }
@@ -200,7 +200,7 @@ func TestLongEachServerKilled(t *testing.T) {
 			if starts := strings.Count(s.plane.Output(), `"msg":"serving"`); starts < 2 {
 				t.Errorf("the plane has started %d times, so no kill has hit its claim", starts)
 			}
-			s.durableServers()
+			s.awaitReplicas()
 			for _, agent := range outageAgents {
 				s.Run("cotalctl say --creds alice.creds @" + agent + " afterwards")
 				s.Await("afterwards", s.others[agent].Output)
