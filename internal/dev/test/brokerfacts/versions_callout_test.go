@@ -110,8 +110,11 @@ func readsSecondResponse(s *stock) bool {
 	s.start()
 	equal(s.t, "one response", "", s.calloutLogin(callout{}))
 	nc, err := natstest.Dial(s.URL(), s.serveCallout(callout{after: "junk"}).Option(), nats.NoReconnect())
+	if err != nil {
+		return true
+	}
 	defer nc.Close()
-	return err != nil || s.happens(serverfacts.ReadsSecondResponse, nc.IsClosed)
+	return s.happens(serverfacts.ReadsSecondResponse, nc.IsClosed)
 }
 
 func keepsCalloutLogins(s *stock) bool {

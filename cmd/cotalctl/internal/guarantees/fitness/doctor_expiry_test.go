@@ -33,9 +33,9 @@ const (
 const (
 	// lastMinutes is overdue for each part, and leaves a busy machine time for the commands.
 	lastMinutes = 10 * time.Minute
-	// lastSeconds leaves a server time to start.
-	lastSeconds = 3 * time.Second
-	farAway     = 300 * 24 * time.Hour
+	// shortLifetime leaves a server time to start.
+	shortLifetime = 3 * time.Second
+	farAway       = 300 * 24 * time.Hour
 
 	// ignoringRelease is the last one that admits the users of an expired operator.
 	ignoringRelease = "2.15.3"
@@ -98,7 +98,7 @@ func TestExpiryStopsClients(t *testing.T) {
 	t.Parallel()
 	sites := map[expiryCase]*expirySite{} // all wait for the same seconds
 	for _, c := range expiryCases {
-		s := newExpirySite(t, serverfacts.Newest(), c.part, lastSeconds)
+		s := newExpirySite(t, serverfacts.Newest(), c.part, shortLifetime)
 		err := s.start()
 		if err != nil && time.Now().After(s.end) { // a busy machine
 			rig.WantMatch(t, err.Error(), "expired|validation", true)
@@ -107,7 +107,7 @@ func TestExpiryStopsClients(t *testing.T) {
 		natstest.OK(t, err)
 		sites[c] = s
 	}
-	ignoring := newExpirySite(t, ignoringRelease, ofOperator, lastSeconds)
+	ignoring := newExpirySite(t, ignoringRelease, ofOperator, shortLifetime)
 	natstest.OK(t, ignoring.start())
 	ignoring.awaitEnd() // it is the last to end
 	natstest.OK(t, ignoring.work())
