@@ -142,7 +142,8 @@ func (s *outageSite) awaitReplicas() {
 // outage kills one server, and checks what the probes and the agents see.
 func (s *outageSite) outage(i int) {
 	s.awaitReplicas()
-	name, probes := fmt.Sprint("n", i+1), s.probes()
+	name := fmt.Sprint("n", i+1)
+	probes := s.probes()
 	for what, probe := range probes {
 		cotaltest.Await(s.T, what+" before the kill", func() bool { return probe() == nil })
 	}
