@@ -121,9 +121,12 @@ func activated(c *jwt.AccountClaims, ends []Expiry) map[string][]string {
 		return nil
 	}
 	for _, in := range c.Imports {
+		if in == nil {
+			continue
+		}
 		name := string(in.Subject)
 		if known, expires := subjects[name]; expires {
-			subjects[name] = sortedSet(append(known, nonEmpty(name, string(in.LocalSubject), in.GetTo())...))
+			subjects[name] = sortedSet(append(known, subjectsOfImport(in)...))
 		}
 	}
 	return subjects
@@ -136,10 +139,15 @@ func importsByExporter(c *jwt.AccountClaims) map[string][]string {
 	subjects := map[string][]string{}
 	for _, in := range c.Imports {
 		if in != nil {
-			subjects[in.Account] = sortedSet(append(subjects[in.Account], nonEmpty(string(in.Subject), string(in.LocalSubject), in.GetTo())...))
+			subjects[in.Account] = sortedSet(append(subjects[in.Account], subjectsOfImport(in)...))
 		}
 	}
 	return subjects
+}
+
+// subjectsOfImport returns the subjects that an import has in the exporting and in the importing account.
+func subjectsOfImport(in *jwt.Import) []string {
+	return nonEmpty(string(in.Subject), string(in.LocalSubject), in.GetTo())
 }
 
 // digest is the sha256 of a token, without the space around it.
