@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -25,7 +25,7 @@ func TestDefaultClassIsStored(t *testing.T) {
 	t.Parallel()
 	for deployment, class := range map[string]string{"local": "durable", "public": "live"} {
 		s := testspace.New(t, testspace.Options{Name: "main", Contract: "cotal-v0.5", Settings: map[string]string{"deployment": deployment}})
-		nc := cotaltest.Must(s.Resident.Dial(t.Context(), space.Duty{Profile: "observer", Account: "space"}))(t)
+		nc := cotaltest.Must(s.Resident.Dial(t.Context(), servicehandle.Duty{Profile: "observer", Account: "space"}))(t)
 		t.Cleanup(nc.Close)
 		e := cotaltest.Must(store.Bucket(nc, "cotal_channels_main").Get(t.Context(), "=defaults"))(t)
 		if diff := cmp.Diff(`{"deliveryClass":"`+class+`"}`, string(e.Data)); diff != "" {

@@ -14,9 +14,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -143,7 +145,7 @@ func (c call) apply(p Policy) (*apply.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.load(&req, target.Recall(space.Target{Dir: c.Workspace.Dir}.Home(), files, nil)); err != nil {
+	if err := p.load(&req, target.Recall(record.Home(c.Workspace.Dir), files, nil)); err != nil {
 		return nil, err
 	}
 	if len(req.Policy.Users) > 0 && p.Out == "" && c.State == nil {
@@ -152,7 +154,7 @@ func (c call) apply(p Policy) (*apply.Plan, error) {
 	job := jobs.Apply{Work: c.Workspace, Servers: servers, File: p.name(), InFile: p.Text == nil || c.State != nil, Replace: p.Replace,
 		OutNamed: p.Out != ""}
 	job.Options = rollout.Options{Plan: p.PlanOnly, Yes: true, Print: func(...string) {}}
-	job.Target = space.Target{Dir: c.Dir, Agent: c.offer, Fit: new(c.fit("apply", servers))}
+	job.Target = spacedir.Target{Dir: c.Dir, Agent: c.offer, Fit: new(c.fit("apply", servers))}
 	return job.Run(&req)
 }
 
@@ -217,7 +219,7 @@ func (d *Dir) Provision(ctx context.Context, name string, p Provisioning) (*Resu
 			return err
 		}
 		req := space.On(servers, c.Dir, name)
-		req.Choice = space.Choice{Contract: p.Contract, Topology: p.Topology, Default: DefaultContract}
+		req.Choice = record.Choice{Contract: p.Contract, Topology: p.Topology, Default: DefaultContract}
 		req.Replicas, req.Settings, req.Fit = p.Replicas, p.Settings, new(c.fit("provision space", servers))
 		space.UseAgent(c.env, c.offer)
 		changer := c.changer(p.PlanOnly, &result)

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -65,8 +66,8 @@ type Config struct {
 type Dir struct {
 	config Config
 	offer  keydir.Offer
-	minter *space.Minter // nil unless Open has made the Dir
-	turn   chan struct{} // held by the one call that may change a shared state
+	minter *minting.Minter // nil unless Open has made the Dir
+	turn   chan struct{}   // held by the one call that may change a shared state
 }
 
 // Open checks a configuration. It reaches no server, and the directory need not exist yet.
@@ -96,7 +97,7 @@ func Open(c Config) (*Dir, error) {
 		return nil, public(context.Background(), err, nil)
 	}
 	offer := keydir.Offer{Keys: keys, For: c.SignersFor, Limit: c.SignLimit}
-	return &Dir{config: c, offer: offer, minter: &space.Minter{}, turn: make(chan struct{}, 1)}, nil
+	return &Dir{config: c, offer: offer, minter: &minting.Minter{}, turn: make(chan struct{}, 1)}, nil
 }
 
 func noURL(text string) bool {

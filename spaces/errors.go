@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
@@ -92,7 +92,7 @@ func redacted(p *problem.Problem) *problem.Problem {
 func kindOf(err error) error {
 	_, faulty := errors.AsType[problem.Problems](err)
 	switch code := jobs.CodeOf(err); {
-	case errors.Is(err, keydir.ErrNotMade), errors.Is(err, space.ErrNoSpace):
+	case errors.Is(err, keydir.ErrNotMade), errors.Is(err, record.ErrNoSpace):
 		return ErrNoSpace
 	case errors.Is(err, keydir.ErrLocked), errors.Is(err, state.ErrLeased):
 		return ErrBusy

@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
@@ -82,8 +82,8 @@ func (d *Dir) Mint(ctx context.Context, name string, u User) (*Credential, error
 	return cred, nil
 }
 
-func (c call) mint(minter *space.Minter, name string, u User) (*Credential, error) {
-	r := space.MintRequest{Dir: c.Dir, Space: name, Profile: u.Profile, Account: u.Account, TTL: u.TTL}
+func (c call) mint(minter *minting.Minter, name string, u User) (*Credential, error) {
+	r := minting.Request{Dir: c.Dir, Space: name, Profile: u.Profile, Account: u.Account, TTL: u.TTL}
 	var seed []byte
 	var err error
 	if u.TTL != 0 && u.TTL < time.Second {

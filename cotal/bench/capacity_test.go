@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/timing"
 )
@@ -180,7 +180,7 @@ func directMessage(b *testing.B, broker *cotaltest.Broker) func() error {
 	connect := func(n int) *cotal.Conn {
 		params := cotaltest.AgentParams(n)
 		params["reads"] = "direct" // no read service runs
-		minted := cotaltest.Must(broker.Spaces[0].Mint(ctx, space.Duty{Profile: "agent", Values: params}))(b)
+		minted := cotaltest.Must(broker.Spaces[0].Mint(ctx, servicehandle.Duty{Profile: "agent", Values: params}))(b)
 		c := cotaltest.Must(cotal.Connect(broker.URL, cotal.Credentials(minted.Text)))(b)
 		b.Cleanup(c.Close)
 		return c

@@ -7,7 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
 	"github.com/cotalctl/cotalctl/wire"
@@ -18,7 +19,7 @@ type Broker struct {
 	URL       string // lists all servers; a restart does not change it
 	Dir       string
 	Processes []*natstest.Process
-	Spaces    []*space.Resident // named s0, s1 and so on
+	Spaces    []*servicehandle.Resident // named s0, s1 and so on
 
 	t      testing.TB
 	first  *testspace.Space
@@ -32,7 +33,7 @@ func NewBroker(t testing.TB, servers int) *Broker {
 	for _, p := range s.Processes {
 		p.Patience = 10 * time.Minute
 	}
-	return &Broker{URL: s.URL, Dir: s.Dir, Processes: s.Processes, Spaces: []*space.Resident{s.Resident}, t: t, first: s, agents: map[int]int{}}
+	return &Broker{URL: s.URL, Dir: s.Dir, Processes: s.Processes, Spaces: []*servicehandle.Resident{s.Resident}, t: t, first: s, agents: map[int]int{}}
 }
 
 // Grow provisions spaces and agents until the given numbers exist. An agent gets its durables and its record, as with provision principal,
@@ -45,7 +46,7 @@ func (b *Broker) Grow(spaces, agents int) {
 	var group errgroup.Group
 	group.SetLimit(8)
 	for i, s := range b.Spaces[:spaces] {
-		holders := s.Holders(space.Principal)
+		holders := s.Holders(record.Principal)
 		for ; b.agents[i] < agents; b.agents[i]++ {
 			params := AgentParams(b.agents[i])
 			group.Go(func() error { return holders.Provision(b.first.Context, params) })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
@@ -40,7 +41,7 @@ type Space struct {
 	t        testing.TB
 	env      *space.Env
 	request  space.Request
-	resident *space.Resident
+	resident *servicehandle.Resident
 	operator *api.Client
 	plane    *plane.Server
 }
@@ -121,5 +122,5 @@ func (s *Space) dial(ctx context.Context, profile, account string, params map[st
 	if s.request.Topology == "single" {
 		account = "space"
 	}
-	return s.resident.Dial(ctx, space.Duty{Profile: profile, Account: account, Values: params}, more...)
+	return s.resident.Dial(ctx, servicehandle.Duty{Profile: profile, Account: account, Values: params}, more...)
 }

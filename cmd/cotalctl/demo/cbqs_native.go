@@ -11,7 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
 	"github.com/cotalctl/cotalctl/broker/cbqs/native"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
@@ -26,7 +26,7 @@ func (d *cbqsDemo) produceOverNATS(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	minted, err := cbqsd.MintGrant(d.env, space.MintRequest{Dir: d.dir, KeyFile: keyFile}, g, s)
+	minted, err := cbqsd.MintGrant(d.env, minting.Request{Dir: d.dir, KeyFile: keyFile}, g, s)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
@@ -54,7 +56,7 @@ func (d *cbqsDemo) startProvider(ctx context.Context) (err error) {
 }
 
 func (d *cbqsDemo) startServers() (cbqsd.Servers, error) {
-	req := space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: cbqsd.Contract}, Timeout: 10 * time.Second}
+	req := space.Request{Dir: d.dir, Name: "main", Choice: record.Choice{Contract: cbqsd.Contract}, Timeout: 10 * time.Second}
 	if _, err := d.provisionSpace(req); err != nil {
 		return cbqsd.Servers{}, err
 	}
@@ -62,7 +64,7 @@ func (d *cbqsDemo) startServers() (cbqsd.Servers, error) {
 		return cbqsd.Servers{}, err
 	}
 	req.Server = d.broker.ClientURL()
-	resident, err := space.Reside(d.env, req)
+	resident, err := servicehandle.Open(d.env, req)
 	if err != nil {
 		return cbqsd.Servers{}, err
 	}

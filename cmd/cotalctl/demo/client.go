@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -71,7 +71,7 @@ func (d *demo) enroll(p principal) error {
 	if p.login, err = connect.User(cred); err != nil {
 		return err
 	}
-	change, err := d.work.ProvisionInput(space.Principal, d.version.input(p))
+	change, err := d.work.ProvisionInput(record.Principal, d.version.input(p))
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -205,7 +206,7 @@ func (d *demo) anycast() error {
 // provision makes the space as "cotalctl provision space main" does, then runs a broker with a listener on it.
 func (d *demo) provision() error {
 	d.step("1. Provision a space and credentials for Alice and Bob")
-	req := space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: d.version.contract}, Timeout: 10 * time.Second}
+	req := space.Request{Dir: d.dir, Name: "main", Choice: record.Choice{Contract: d.version.contract}, Timeout: 10 * time.Second}
 	change, err := d.provisionSpace(req)
 	if err != nil {
 		return err

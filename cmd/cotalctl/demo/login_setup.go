@@ -12,9 +12,9 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
@@ -56,7 +56,7 @@ func (d *loginDemo) startIssuer() error {
 // provisionCallout does what "cotalctl apply" and "cotalctl callout provision" do.
 func (d *loginDemo) provisionCallout() error {
 	d.out = target.Out(filepath.Join(filepath.Dir(d.dir), "callout"))
-	into, r := space.Target{Dir: d.dir}, d.rules
+	into, r := spacedir.Target{Dir: d.dir}, d.rules
 	req := target.Request{Policy: r.Contract, Text: []byte(chatPolicy), Out: d.out, Timeout: 10 * time.Second,
 		Context: d.env.Context, Now: d.env.Now, Rand: d.env.Rand, Notes: d.env.Notes}
 	if err := carryOut(into.Plan(req)); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
@@ -101,11 +102,11 @@ func (d *planeDemo) writeToBob(n int, tried string) {
 // leaveBacklog leaves Bob an unread direct message and an unread copy of a channel message. It stores the copy as the delivery service would.
 func (d *planeDemo) leaveBacklog() error {
 	d.writeToBob(7, "alice sends bob a direct message")
-	host, err := space.Reside(d.env, d.space)
+	host, err := servicehandle.Open(d.env, d.space)
 	if err != nil {
 		return err
 	}
-	nc, err := host.Dial(d.env.Context, space.Duty{Profile: "delivery", Values: map[string]any{"instance": cast()[0].uid, "epoch": "1"}})
+	nc, err := host.Dial(d.env.Context, servicehandle.Duty{Profile: "delivery", Values: map[string]any{"instance": cast()[0].uid, "epoch": "1"}})
 	if err != nil {
 		return err
 	}

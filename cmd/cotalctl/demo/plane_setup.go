@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/login/identity/local"
@@ -59,7 +60,7 @@ func (d *demo) joinEverywhere(c *participant, channel string) (*nats.Subscriptio
 
 func (d *planeDemo) startCluster() error {
 	d.step("1. Start three servers, the evictor and the plane, and activate the principals")
-	d.space = space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: "cotal-v0.5"}, Timeout: clusterWait}
+	d.space = space.Request{Dir: d.dir, Name: "main", Choice: record.Choice{Contract: "cotal-v0.5"}, Timeout: clusterWait}
 	keys, err := space.Open(d.env, d.space, space.ToProvision) // makes the directory that the servers trust
 	if err != nil {
 		return err

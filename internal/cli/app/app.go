@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/login/access"
@@ -55,7 +56,7 @@ type Plane interface {
 	// EnterHosts is a [space.EnterAlone].
 	EnterHosts(*space.Env, space.Request) error
 	// Processes tells the doctor whether the plane and the processes around it work. It is a [doctorinput.PlaneCheck].
-	Processes(ctx context.Context, r *space.Resident, seen doctorinput.Seen, flags string) []doctor.Service
+	Processes(ctx context.Context, r *servicehandle.Resident, seen doctorinput.Seen, flags string) []doctor.Service
 	// CheckNotOwned returns an error if the plane owns the lifecycle that values identify, so that a command must not change it.
 	CheckNotOwned(a *App, dir, space string, values map[string]any) error
 	// WarnOfSystemCreds warns if a space has a plane, and dir lacks the plane's system credentials.

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/diff"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -174,7 +174,7 @@ func (c *ApplyCmd) suggest(a *app.App, req target.Request, plan *apply.Plan) {
 		a.Next("cotalctl users %s%s", show.Arg(string(req.Out)), a.Repeat("dir"))
 	case a.Work.Nsc == "" && len(profiles) > 0:
 		where := a.Repeat("dir")
-		if spaces, _ := space.SpacesIn(c.Dir); len(spaces) > 1 {
+		if spaces, _ := record.SpacesIn(c.Dir); len(spaces) > 1 {
 			where += " --space " + policy.Name
 		}
 		a.Next("cotalctl %s%s", app.MintCommand(policy.Profiles[profiles[0]]), where)

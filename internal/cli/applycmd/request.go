@@ -14,11 +14,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -37,7 +38,7 @@ func (c *ApplyCmd) target(a *app.App, servers connect.Servers) (target.Target, e
 		store.AdoptLogins = c.AdoptLogin
 		return store, cmp.Or(flags.CheckTargetFlags(a, "nsc"), err)
 	}
-	return space.Target{Dir: c.Dir, Agent: a.Agent, Fit: new(c.FitFlags.Before(a, "apply", servers))}, flags.CheckTargetFlags(a, "dir")
+	return spacedir.Target{Dir: c.Dir, Agent: a.Agent, Fit: new(c.FitFlags.Before(a, "apply", servers))}, flags.CheckTargetFlags(a, "dir")
 }
 
 // load reads the flags and the policy.
@@ -102,7 +103,7 @@ func (c *ApplyCmd) choose(a *app.App, home string, files *policyfiles.Files, kep
 func (c *ApplyCmd) start(a *app.App, req target.Request) workspace.Start {
 	s := workspace.Start{Kind: "policy", Name: req.Policy.Name, Environment: contract.EnvironmentOf(req.Policy), File: c.File}
 	s.Changes = func(dir string) bool {
-		applied, err := target.State{Home: space.Target{Dir: dir}.Home(), Policy: s.Name}.AppliedText()
+		applied, err := target.State{Home: record.Home(dir), Policy: s.Name}.AppliedText()
 		return err != nil || !bytes.Equal(policyfiles.Plain(req.Text), policyfiles.Plain(applied))
 	}
 	s.Instead = func(flags string) string {

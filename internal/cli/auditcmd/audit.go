@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/tool/guards"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -80,7 +80,7 @@ func (c *AuditCmd) run(a *app.App) error {
 	c.Paths = input.OrMesh(a, c.Paths)
 	all := c.Env == "" && len(c.Paths) == 0 && input.Seen == nil && !c.PrintInput
 	if all {
-		input.Env = cmp.Or(space.EnvironmentsOf(c.Contract)...)
+		input.Env = cmp.Or(record.EnvironmentsOf(c.Contract)...)
 	}
 	cfg, err := input.Config(a, c.Paths)
 	if err != nil {

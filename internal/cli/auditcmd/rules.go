@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // ruleFlags select the user's own Rego rules.
@@ -56,7 +56,7 @@ func (c *AuditCmd) testResults(a *app.App) ([]rego.TestResult, error) {
 	if c.Contract == "" || c.Contract == "none" {
 		return nil, missing
 	}
-	ct, err := space.LoadIn(c.Contract, cmp.Or(c.Env, cmp.Or(space.EnvironmentsOf(c.Contract)...)))
+	ct, err := record.LoadIn(c.Contract, cmp.Or(c.Env, cmp.Or(record.EnvironmentsOf(c.Contract)...)))
 	if err != nil {
 		return nil, err
 	}

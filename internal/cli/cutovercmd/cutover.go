@@ -14,7 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/mesh"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/cutover"
 	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
 	"github.com/cotalctl/cotalctl/internal/tool/probe/sandbox"
@@ -34,7 +35,7 @@ type cutFlags struct {
 	flags.DirFlag
 }
 
-func (f cutFlags) choice(topology string) space.Choice {
+func (f cutFlags) choice(topology string) record.Choice {
 	return flags.ContractFlags{Contract: f.Contract, Topology: topology}.Choice()
 }
 
@@ -87,15 +88,15 @@ func (c *cutoverCheckCmd) run(a *app.App) error {
 // newSpace reads the space directory, if there is one, and returns its JWTs too.
 func (c *cutoverCheckCmd) newSpace(a *app.App) (cutover.NewSpace, []string, error) {
 	newSpace := cutover.NewSpace{Space: c.Space, Now: a.Now()}
-	d, err := space.OpenIfMade(c.Dir)
+	d, err := record.OpenIfMade(c.Dir)
 	if d == nil {
 		if err == nil && a.Given["dir"] {
-			err = space.NoDir(c.Dir, keydir.ErrNotMade)
+			err = record.NoDir(c.Dir, keydir.ErrNotMade)
 		}
 		return newSpace, nil, err
 	}
 	if newSpace.Space == "" {
-		_, only, err := space.OpenRecorded(c.Dir, "")
+		_, only, err := record.Open(c.Dir, "")
 		if err != nil {
 			return newSpace, nil, err
 		}
@@ -109,7 +110,7 @@ func (c *cutoverCheckCmd) newSpace(a *app.App) (cutover.NewSpace, []string, erro
 }
 
 func (c *cutoverCheckCmd) check(a *app.App, newSpace cutover.NewSpace, jwts []string) (*cutover.Report, error) {
-	rec, err := space.Recorded(c.Dir, newSpace.Space)
+	rec, err := record.Read(c.Dir, newSpace.Space)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +142,7 @@ func (c *cutoverCheckCmd) checkLive(a *app.App, report *cutover.Report, newSpace
 	if named.URLs != "" {
 		servers = strings.Split(named.URLs, ",")
 	} else if len(newSpace.Accounts) > 0 && a.FirstGiven("server", "context") == "" {
-		minter, err := space.NewBriefMinter(a.Env(), c.Dir, newSpace.Accounts[0].Space)
+		minter, err := minting.NewBriefMinter(a.Env(), c.Dir, newSpace.Accounts[0].Space)
 		if err == nil {
 			servers, err = minter.Servers()
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/mesh"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -86,7 +86,7 @@ func (c *DoctorCmd) run(a *app.App) error {
 		err = c.addContract(a, &request)
 		login.contract = request.Contract
 	case c.From == "" && login.context == nil && login.OfDirectory():
-		login.contract, _, _, err = flags.ContractFlags{}.LoadFor(a, c.Dir, c.Space, space.MustExist)
+		login.contract, _, _, err = flags.ContractFlags{}.LoadFor(a, c.Dir, c.Space, record.MustExist)
 	}
 	if err != nil {
 		return err
@@ -111,13 +111,13 @@ func (c *DoctorCmd) noContract() bool { return c.Contract == flags.NoContract }
 // addContract adds what the servers are judged by.
 func (c *DoctorCmd) addContract(a *app.App, r *doctorinput.Request) (err error) {
 	c.implyPolicy(a)
-	if r.Contract, r.Topology, r.Space, err = c.LoadFor(a, c.Dir, c.Space, space.MustExist); err != nil {
+	if r.Contract, r.Topology, r.Space, err = c.LoadFor(a, c.Dir, c.Space, record.MustExist); err != nil {
 		return err
 	}
 	if flag := a.FirstGiven("conf", "nsc", "nsc-store", "nsc-keys"); flag != "" && (!r.Contract.Policy || c.Contract == "") {
 		return exit.Usage(fmt.Errorf("--%s needs a policy file", flag), "name it with --contract FILE")
 	}
-	if record, _ := space.Recorded(c.Dir, r.Space); record.Away != "" { // LoadFor has reported the error
+	if record, _ := record.Read(c.Dir, r.Space); record.Away != "" { // LoadFor has reported the error
 		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: space %s is away: %s; finish its restore or move before you follow a hint", r.Space, record.Away))
 	}
 	r.Basis = r.BasisOf(c.Contract)

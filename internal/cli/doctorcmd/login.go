@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -66,7 +66,7 @@ func (c *DoctorCmd) login(a *app.App) (l login, err error) {
 	if l.context, err = flags.ReadContextLogin(a.Ctx, name, urls, c.Creds); err != nil {
 		return l, err
 	}
-	if d, _ := space.OpenIfMade(c.Dir); d != nil && l.context.Anonymous() && l.refusedWithout(a.Ctx) {
+	if d, _ := record.OpenIfMade(c.Dir); d != nil && l.context.Anonymous() && l.refusedWithout(a.Ctx) {
 		l.context = nil
 	}
 	return l, nil

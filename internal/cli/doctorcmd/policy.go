@@ -15,18 +15,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 )
 
 // implyPolicy chooses the policy in the working directory, unless a flag or a space directory gives a contract.
 func (c *DoctorCmd) implyPolicy(a *app.App) {
-	if spaces, err := space.SpacesIn(c.Dir); err == nil && len(spaces) == 0 && a.FirstGiven("contract", "topology", "dir", "space") == "" &&
+	if spaces, err := record.SpacesIn(c.Dir); err == nil && len(spaces) == 0 && a.FirstGiven("contract", "topology", "dir", "space") == "" &&
 		policyfiles.IsMain(flags.LocalPolicy) {
 		c.Contract = flags.LocalPolicy
 	}
@@ -37,7 +38,7 @@ func (c *DoctorCmd) policyTarget(a *app.App, policy string, inDirectory bool) (t
 	path, account := a.Work.Conf, a.Work.Nsc
 	if account == "" && path == "" {
 		if inDirectory {
-			return space.Target{Dir: c.Dir}, a.Repeat("dir"), nil
+			return spacedir.Target{Dir: c.Dir}, a.Repeat("dir"), nil
 		}
 		found := a.Work.AppliedTo(policy, filepath.Dir(c.Contract), ".")
 		path, account = found.Conf, found.Nsc

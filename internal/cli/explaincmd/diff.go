@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/diff"
 	"github.com/cotalctl/cotalctl/internal/tool/diff/gitrev"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -147,7 +147,7 @@ func (c *DiffCmd) read(a *app.App, version, environment string) (*diff.Side, err
 		return gitrev.Read(a.Ctx, version, c.Path, environment, a.Now())
 	}
 	options := inventory.Options{Stream: a.Files.Read}
-	dir, err := space.OpenIfMade(c.Dir)
+	dir, err := record.OpenIfMade(c.Dir)
 	if err == nil && dir != nil {
 		options.Provisioned, err = dir.JWTs()
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/mesh"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -34,8 +34,8 @@ func (c *ExplainCmd) open(a *app.App, paths ...string) (*input.Input, error) {
 
 // home returns the space of the directory that the input is about, or nil.
 func (c *ExplainCmd) home(a *app.App, s *input.Input) *input.Home {
-	d, _ := space.OpenIfMade(c.Dir) // reading the input has reported an error
-	record, _ := space.Recorded(c.Dir, s.Contract.SampleSpace)
+	d, _ := record.OpenIfMade(c.Dir) // reading the input has reported an error
+	record, _ := record.Read(c.Dir, s.Contract.SampleSpace)
 	if d == nil || record.Contract == "" {
 		return nil
 	}

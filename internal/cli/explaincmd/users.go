@@ -18,7 +18,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/expiry"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/internal/tool/whocan"
@@ -98,7 +99,7 @@ func (c *UsersCmd) list(a *app.App) (_ *whocan.Users, err error) {
 
 // addRecorded adds what a space directory knows: the minted credentials, and the state of the listed users.
 func addRecorded(s *input.Input, dir, name string) error {
-	d, _, err := space.OpenRecorded(dir, name)
+	d, _, err := record.Open(dir, name)
 	if err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func addRecorded(s *input.Input, dir, name string) error {
 			u.Barred = m.Revoked
 		}
 	}
-	minted, _, err := space.MintedIn(dir, name, s.Contract.Contract, s.Now)
+	minted, _, err := minted.LoginsIn(dir, name, s.Contract.Contract, s.Now)
 	s.AddMinted(minted)
 	return err
 }

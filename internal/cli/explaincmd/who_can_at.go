@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 )
 
@@ -59,7 +59,7 @@ func (c *WhoCanCmd) openPast(a *app.App) (*input.Input, []string, error) {
 		if cfg, err = c.Config(a, nil); err != nil {
 			return nil, nil, err
 		}
-		if older, version, err = space.MintedIn(c.Dir, name, cfg.Contract, a.Now()); err != nil {
+		if older, version, err = minted.LoginsIn(c.Dir, name, cfg.Contract, a.Now()); err != nil {
 			return nil, nil, err
 		}
 	}

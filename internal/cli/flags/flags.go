@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/spaces"
 )
@@ -100,13 +100,13 @@ func EnvOf(policy *contract.Contract) string {
 }
 
 // Choice returns what the flags choose.
-func (f ContractFlags) Choice() space.Choice {
-	return space.Choice{Contract: f.Contract, Topology: f.Topology, Environment: f.Env, Default: spaces.DefaultContract}
+func (f ContractFlags) Choice() record.Choice {
+	return record.Choice{Contract: f.Contract, Topology: f.Topology, Environment: f.Env, Default: spaces.DefaultContract}
 }
 
 // LoadFor loads the contract for a space, using the space's record in dir if there is one. It also returns the space's name.
-func (f ContractFlags) LoadFor(a *app.App, dir, name string, absent space.Absence) (*contract.Contract, *contract.Topology, string, error) {
-	return f.Choice().LoadFor(space.Place{Dir: dir, Named: a.Given["dir"], Space: name, Home: otherHome(a), Notes: a.Stderr}, absent)
+func (f ContractFlags) LoadFor(a *app.App, dir, name string, absent record.Absence) (*contract.Contract, *contract.Topology, string, error) {
+	return f.Choice().LoadFor(record.Place{Dir: dir, Named: a.Given["dir"], Space: name, Home: otherHome(a), Notes: a.Stderr}, absent)
 }
 
 // otherHome returns the records of a target that is no space directory, or "".
@@ -128,11 +128,11 @@ type ParamFlags struct {
 func (f ParamFlags) Files(more ...*string) []*string { return Each(f.Params, more...) }
 
 // Given returns the parameters that the flags give.
-func (f ParamFlags) Given(a *app.App) space.Params {
+func (f ParamFlags) Given(a *app.App) record.Params {
 	if file := os.Getenv("COTALCTL_PARAMS"); file != "" && len(f.Params) == 0 {
 		f.Params = []string{file}
 	}
-	return space.Params{Set: f.Set, Params: f.Params, Files: a.Files}
+	return record.Params{Set: f.Set, Params: f.Params, Files: a.Files}
 }
 
 // IDFlag gives parameters as the ids that an identity provider has for its users.
@@ -141,7 +141,7 @@ type IDFlag struct {
 }
 
 // WithIDs adds the ids to some parameters.
-func (f IDFlag) WithIDs(params space.Params) space.Params {
+func (f IDFlag) WithIDs(params record.Params) record.Params {
 	params.IDs = f.SetID
 	return params
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
 	"github.com/cotalctl/cotalctl/matrix"
 	"github.com/cotalctl/cotalctl/spaces"
@@ -104,7 +104,7 @@ func onlyPolicyIn(paths []string) string {
 		return ""
 	}
 	found := slice.Filter(unusedPolicies(&input.Input{Estate: estate}), func(path string) bool {
-		return !policyfiles.IsStoredFile(path) && len(space.EnvironmentsOf(path)) > 0
+		return !policyfiles.IsStoredFile(path) && len(record.EnvironmentsOf(path)) > 0
 	})
 	if len(found) != 1 {
 		return ""
@@ -173,11 +173,11 @@ func (c InputFlags) contract(a *app.App, cfg *audit.Config) error {
 		}
 		return err
 	}
-	ct, topology, name, err := c.LoadFor(a, c.Dir, c.Space, space.MustExist)
+	ct, topology, name, err := c.LoadFor(a, c.Dir, c.Space, record.MustExist)
 	if err != nil {
 		return err
 	}
-	spaces, err := space.SpacesIn(c.Dir)
+	spaces, err := record.SpacesIn(c.Dir)
 	if err != nil {
 		return err
 	}
@@ -200,7 +200,7 @@ func (c InputFlags) provisioned(a *app.App, cfg *audit.Config, paths []string) e
 		if mesh.Is(path) {
 			continue
 		}
-		d, err := space.OpenIfMade(path)
+		d, err := record.OpenIfMade(path)
 		if i < len(dirs)-len(paths) && err != nil {
 			return err
 		}
@@ -231,7 +231,7 @@ func (f *ContractFlags) Unapplied(taken *contract.Contract) string {
 		names = slice.Filter(all, policyfiles.IsMain)
 	}
 	for _, name := range names {
-		if p, err := space.LoadIn(name, contract.EnvironmentOf(taken)); err == nil && taken.Policy && SameStatements(p, taken) {
+		if p, err := record.LoadIn(name, contract.EnvironmentOf(taken)); err == nil && taken.Policy && SameStatements(p, taken) {
 			return ""
 		}
 	}
@@ -244,8 +244,8 @@ func (f *ContractFlags) ImplyContract(a *app.App, dir, name string) {
 	if f.Contract != "" {
 		return
 	}
-	ct, _, found, err := ContractFlags{Topology: f.Topology}.LoadFor(a, dir, name, space.MayBeFree)
-	spaces, errSpaces := space.SpacesIn(dir)
+	ct, _, found, err := ContractFlags{Topology: f.Topology}.LoadFor(a, dir, name, record.MayBeFree)
+	spaces, errSpaces := record.SpacesIn(dir)
 	if err != nil || errSpaces != nil {
 		return // the command's own load reports the error
 	}
@@ -253,7 +253,7 @@ func (f *ContractFlags) ImplyContract(a *app.App, dir, name string) {
 	switch {
 	case len(spaces) > 0 && found != "":
 		what = fmt.Sprintf("%s as applied in %s", ct.Name, show.Path(dir))
-		if p, err := space.LoadIn(LocalPolicy, contract.EnvironmentOf(ct)); err == nil && !SameStatements(p, ct) {
+		if p, err := record.LoadIn(LocalPolicy, contract.EnvironmentOf(ct)); err == nil && !SameStatements(p, ct) {
 			what += "; " + LocalPolicy + " differs: apply it, or name it"
 		}
 	case len(spaces) > 0:

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 )
@@ -33,7 +33,7 @@ func (f LoginsFlags) Load(a *app.App) (*login.Rules, error) {
 	if err != nil || !rules.Contract.Policy {
 		return rules, err
 	}
-	home := cmp.Or(otherHome(a), space.Target{Dir: f.Dir}.Home())
+	home := cmp.Or(otherHome(a), record.Home(f.Dir))
 	if err := target.CheckEnvironment(home, target.Request{Policy: rules.Contract}); err != nil {
 		return nil, exit.Refused(errors.Unwrap(err), "leave out --env, or name the target of that environment")
 	}

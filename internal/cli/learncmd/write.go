@@ -20,11 +20,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/apply/found"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/learn"
 	"github.com/cotalctl/cotalctl/internal/tool/learn/record"
@@ -141,7 +141,7 @@ func (l *lesson) load() error {
 	if err != nil {
 		return exit.Failed(fmt.Errorf("policy %s: %w", l.Policy, err), "--policy names a YAML file in a directory that exists")
 	}
-	files := target.Recall(space.Target{Dir: l.Watch.Dir}.Home(), policyfiles.Follow(l.Policy, data).In(l.Watch.Env), nil)
+	files := target.Recall(spacedir.Target{Dir: l.Watch.Dir}.Home(), policyfiles.Follow(l.Policy, data).In(l.Watch.Env), nil)
 	if l.policy != nil && l.policy.Has(files) {
 		return nil
 	}

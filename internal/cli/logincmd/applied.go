@@ -9,16 +9,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
 // recordsOf finds the records of the target that some keys were provisioned for. On the machine of a service there may be none.
 func recordsOf(a *app.App, f flags.LoginsFlags, keys *calloutkeys.Keys) (at target.State, found bool) {
-	homes := []string{space.Target{Dir: f.Dir}.Home(), conf.Target{Path: f.Logins}.Home(), conf.Target{}.Home()}
+	homes := []string{record.Home(f.Dir), conf.Target{Path: f.Logins}.Home(), conf.Target{}.Home()}
 	if w := a.Work; w != nil {
 		if home, err := w.Home(); err == nil {
 			homes = append(homes, home)
@@ -55,7 +56,7 @@ func asApplied(a *app.App, f flags.LoginsFlags, keys *calloutkeys.Keys, withheld
 		if err != nil || path == "" {
 			return rules, err
 		}
-		unedited := slices.Contains(rules.Files, path) || login.OriginOf(rules).Version.ID == space.VersionOf(path)
+		unedited := slices.Contains(rules.Files, path) || login.OriginOf(rules).Version.ID == record.VersionOf(path)
 		rules.Files = slice.AppendNew(rules.Files, watched...)
 		if unedited {
 			return rules, nil
@@ -83,12 +84,12 @@ func inForce(dir string, at target.State) (path string, watched []string, err er
 		path, _ = at.Current() // it cannot fail
 		return path, []string{path}, err
 	}
-	if at.Home != (space.Target{Dir: dir}).Home() {
+	if at.Home != (spacedir.Target{Dir: dir}).Home() {
 		return "", nil, nil
 	}
-	record, err := space.Recorded(dir, at.Policy)
+	rec, err := record.Read(dir, at.Policy)
 	if err == nil {
-		path, err = space.InForce(record)
+		path, err = record.InForce(rec)
 	}
-	return path, space.RecordFiles(record), err
+	return path, record.Files(rec), err
 }

@@ -12,11 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -92,7 +92,7 @@ func (c *calloutProvisionCmd) target(a *app.App) (calloutsetup.Target, error) {
 		store, err := a.Work.Store(a.Work.Nsc)
 		return store, cmp.Or(flags.CheckTargetFlags(a, "nsc"), err)
 	}
-	return space.Target{Dir: c.Dir}, flags.CheckTargetFlags(a, "dir")
+	return spacedir.Target{Dir: c.Dir}, flags.CheckTargetFlags(a, "dir")
 }
 
 // wanted builds the request from the flags and the rules.

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
@@ -59,7 +59,7 @@ func (c *calloutProvisionCmd) planReader(a *app.App, plan *calloutsetup.Plan) (m
 
 func (c *calloutProvisionCmd) mintReader(a *app.App, plan *calloutsetup.Plan) error {
 	reader := c.rules.Reader
-	m, err := space.Mint(a.Env(), space.MintRequest{Dir: c.Dir, Space: c.rules.Space, Profile: reader.Profile.Name, Account: reader.Account,
+	m, err := minting.Mint(a.Env(), minting.Request{Dir: c.Dir, Space: c.rules.Space, Profile: reader.Profile.Name, Account: reader.Account,
 		Params: (&flags.ParamFlags{}).Given(a)})
 	if err == nil {
 		err = calloutsetup.Ignore(c.Out, calloutkeys.ReaderFile)

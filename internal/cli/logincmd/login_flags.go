@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/login/access"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -77,24 +77,24 @@ func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
 	if c.Rules, err = file.Load(a); err != nil {
 		return err
 	}
-	record, err := space.Recorded(f.Dir, c.Rules.Space)
+	rec, err := record.Read(f.Dir, c.Rules.Space)
 	keep := func(at target.State) {
 		if a.Work.State == nil {
 			c.Records = &at
 		}
 	}
-	if record.Callout && f.Keys == "" {
-		keep(target.State{Home: space.Target{Dir: f.Dir}.Home(), Policy: record.Space})
+	if rec.Callout && f.Keys == "" {
+		keep(target.State{Home: record.Home(f.Dir), Policy: rec.Space})
 	}
-	if record.Plane {
-		c.Plane = a.Plane.Ledger(a, f.Dir, record.Space)
+	if rec.Plane {
+		c.Plane = a.Plane.Ledger(a, f.Dir, rec.Space)
 		if c.Writer != "" || c.Kicker != "" || c.AuthTimeout != 0 {
 			return exit.Usage(errors.New("--writer-creds, --kicker-creds and --auth-timeout do not apply to a space with a plane"),
 				"leave them out: the plane writes the entries, and its evictor drops the connections")
 		}
 	}
 	_, absent := os.Stat(filepath.Join("callout", calloutkeys.KeysFile)) // a service may sign with the directory's own keys
-	if err != nil || f.Keys == "" && (record.Callout || record.Contract != "" && absent != nil) {
+	if err != nil || f.Keys == "" && (rec.Callout || rec.Contract != "" && absent != nil) {
 		return err
 	}
 	c.Keys, err = calloutkeys.Read(cmp.Or(f.Keys, filepath.Join("callout", calloutkeys.KeysFile)))
@@ -123,8 +123,8 @@ func (f accessFlags) loginsPath() (string, error) {
 	if f.Logins != "" {
 		return f.Logins, nil
 	}
-	if _, record, err := space.OpenRecorded(f.Dir, f.Space); err == nil && record.Plane {
-		return filepath.Join(f.Dir, "spaces", record.Space, "plane", name), nil
+	if _, rec, err := record.Open(f.Dir, f.Space); err == nil && rec.Plane {
+		return filepath.Join(f.Dir, "spaces", rec.Space, "plane", name), nil
 	}
 	if _, err := os.Stat(name); err != nil {
 		return "", exit.Usage(errors.New("no logins file was found"), "give --logins FILE, or name a space that has a plane with --dir and --space")

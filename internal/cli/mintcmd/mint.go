@@ -16,7 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -90,7 +91,7 @@ func (c *MintCmd) run(a *app.App) error {
 	if servers.URLs == "" {
 		looking.Go(func() { unchecked = a.Work.Known(a.Ctx) }) // it may ask a broker, which need not delay the mint
 	}
-	m, err := space.Mint(a.Env(), r)
+	m, err := minting.Mint(a.Env(), r)
 	if err != nil {
 		return elsewhere(a, err, "list the user under users: in %s, and run %s")
 	}
@@ -138,8 +139,8 @@ func userOf(text []byte) string {
 }
 
 // Request returns what the flags ask for, in a space of dir. gated says whether --gate was given.
-func (c *MintCmd) Request(servers connect.Servers, dir, name string, params space.Params, gated bool) space.MintRequest {
-	r := space.MintRequest{Dir: dir, Space: name, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,
+func (c *MintCmd) Request(servers connect.Servers, dir, name string, params record.Params, gated bool) minting.Request {
+	r := minting.Request{Dir: dir, Space: name, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,
 		Params: params, TTL: time.Duration(c.TTL), Server: servers.URLs, Timeout: servers.Timeout, Options: servers.Options, Out: c.Out,
 		Unledgered: c.Unledgered}
 	if gated {

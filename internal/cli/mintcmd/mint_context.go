@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 )
 
 // contextMark starts the description of a context that mint wrote. mint overwrites no other file.
@@ -71,7 +71,7 @@ func earlierContext(path string) (map[string]any, error) {
 }
 
 // ContextFor returns the nats context to write, or nil. A failure is an error with --context-out, and otherwise a note.
-func (c *MintCmd) ContextFor(a *app.App, m *space.Minted, tls connect.TLS) ([]byte, error) {
+func (c *MintCmd) ContextFor(a *app.App, m *minting.Minted, tls connect.TLS) ([]byte, error) {
 	if c.ContextOut != "" {
 		return c.contextText(m, tls)
 	}
@@ -86,7 +86,7 @@ func (c *MintCmd) ContextFor(a *app.App, m *space.Minted, tls connect.TLS) ([]by
 }
 
 // contextText builds the context. It keeps what the user added to the existing context file, and that file's URL if no server is known.
-func (c *MintCmd) contextText(m *space.Minted, tls connect.TLS) ([]byte, error) {
+func (c *MintCmd) contextText(m *minting.Minted, tls connect.TLS) ([]byte, error) {
 	settings, err := earlierContext(c.ContextPath())
 	if err != nil {
 		return nil, err

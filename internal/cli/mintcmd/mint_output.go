@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 )
 
 // inboxLines set the inbox prefix in the common client libraries.
@@ -19,7 +19,7 @@ const inboxLines = `  Go          nats.CustomInboxPrefix(%[1]q)
 `
 
 // report prints what was minted and how to connect with it.
-func (c *MintCmd) report(a *app.App, m *space.Minted) {
+func (c *MintCmd) report(a *app.App, m *minting.Minted) {
 	file, expires := show.Path(c.Out), textfmt.Stamp(time.Unix(m.Expires, 0))
 	if mint.Unlimited(m.IssuedAt, m.Expires) {
 		expires = contract.Never
@@ -56,7 +56,7 @@ func (c *MintCmd) report(a *app.App, m *space.Minted) {
 }
 
 // reportNext prints the commands to run before the credential works. If there are none, it prints the command that shows its permissions.
-func (c *MintCmd) reportNext(a *app.App, m *space.Minted) {
+func (c *MintCmd) reportNext(a *app.App, m *minting.Minted) {
 	for _, other := range m.Others {
 		fmt.Fprintf(a.Stderr, "cotalctl: note: %s also has permissions in account %s: mint a second credential with --account %s\n", m.Profile, other, other)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -32,7 +33,7 @@ func (c *MintCmd) mintRepair(a *app.App) error {
 	if servers.URLs, err = workspace.OrBroker(a.Ctx, servers.URLs, c.Dir); err != nil {
 		return err
 	}
-	m, err := space.MintRepair(a.Env(), space.RepairRequest{Request: space.On(servers, c.Dir, c.Space), Kind: c.Profile, Account: c.Account,
+	m, err := minting.Repair(a.Env(), minting.RepairRequest{Request: space.On(servers, c.Dir, c.Space), Kind: c.Profile, Account: c.Account,
 		TTL: time.Duration(c.TTL)})
 	if err != nil {
 		return err
@@ -43,14 +44,14 @@ func (c *MintCmd) mintRepair(a *app.App) error {
 	app.PrintLines(a.Stdout, fmt.Sprintf("%s: repair (%s) of space %s, user %s, expires %s", show.Path(c.Out), c.Profile, m.Space, m.Claims.Subject,
 		textfmt.Stamp(time.Unix(m.Claims.Expires, 0))))
 	example := map[string]string{
-		space.RepairServers: "server cluster peer-remove NAME",
-		space.RepairStreams: "stream cluster step-down STREAM",
-		space.RepairPurge:   "server account purge " + c.Account,
+		minting.RepairServers: "server cluster peer-remove NAME",
+		minting.RepairStreams: "stream cluster step-down STREAM",
+		minting.RepairPurge:   "server account purge " + c.Account,
 	}[c.Profile]
 	switch c.Profile {
-	case space.RepairPurge:
+	case minting.RepairPurge:
 		fmt.Fprintln(a.Stderr, "cotalctl: note: until it expires, this credential deletes the account's messages even if the account is put back")
-	case space.RepairServers:
+	case minting.RepairServers:
 		fmt.Fprintln(a.Stderr, "cotalctl: note: remove a server only while most of them run: otherwise the request fails, and may take effect later")
 	}
 	a.Next("nats %s --creds %s --server %s%s", example, show.Arg(c.Out), show.Word(connect.Redacted(servers.URLs)), a.Repeat("tlsca", "tlscert", "tlskey"))

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/rotate"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -89,16 +90,16 @@ func (c *RotateSigningKeyCmd) run(a *app.App) error {
 		return err
 	}
 	defer s.Close()
-	if s.ProfilesSign() {
+	if rotate.ProfilesSign(s) {
 		fmt.Fprintln(a.Stderr, "cotalctl: warning: in a policy, the keys of the profiles sign most users, and this command replaces none of those; "+
 			"see cotalctl explain rotation#replace-the-signing-key-of-a-profile")
 	}
 	if c.RemoveOld {
-		delivered := func(name string) ([]space.Delivered, error) { return jobs.Delivered(a.Work, name) }
-		change, err := s.RemoveOldKey(c.Account, c.Abandon, delivered)
+		delivered := func(name string) ([]rotate.Delivered, error) { return jobs.Delivered(a.Work, name) }
+		change, err := rotate.RemoveOldKey(s, c.Account, c.Abandon, delivered)
 		return c.CarryOut(a, change, err)
 	}
-	change, err := s.AddKey(c.Account)
+	change, err := rotate.AddKey(s, c.Account)
 	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
 		return err
 	}
@@ -125,7 +126,7 @@ func (c *RotateSystemCmd) run(a *app.App) error {
 		return err
 	}
 	defer s.Close()
-	change, err := s.RotateSystem()
+	change, err := rotate.System(s)
 	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
 		return err
 	}
@@ -168,7 +169,7 @@ func (c *rotateOperatorCmd) run(a *app.App) error {
 	}
 	req := space.On(servers, c.Dir, "")
 	req.PlanOnly, req.Restart = c.Plan, true
-	change, release, err := space.RotateOperator(a.Env(), req, c.TakeRoot)
+	change, release, err := rotate.Operator(a.Env(), req, c.TakeRoot)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 type CompileCmd struct {
@@ -37,12 +37,12 @@ func (c *CompileCmd) Run(a *app.App) error {
 }
 
 func (c *CompileCmd) run(a *app.App) error {
-	ct, topology, name, err := c.LoadFor(a, c.Dir, c.Space, space.MayBeFree)
+	ct, topology, name, err := c.LoadFor(a, c.Dir, c.Space, record.MayBeFree)
 	if err != nil {
 		return err
 	}
 	if name == "" {
-		if names, err := space.SpacesIn(c.Dir); err != nil || len(names) > 1 {
+		if names, err := record.SpacesIn(c.Dir); err != nil || len(names) > 1 {
 			return exit.Usage(errors.Join(fmt.Errorf("--space is required, because there are %d spaces in %s", len(names), show.Path(c.Dir)), err),
 				"name one of: "+strings.Join(names, ", "))
 		}
@@ -51,16 +51,16 @@ func (c *CompileCmd) run(a *app.App) error {
 			name = ct.Name
 		}
 	}
-	if err := space.CheckName(ct, name); err != nil {
+	if err := record.CheckName(ct, name); err != nil {
 		return err
 	}
-	profile, err := space.FindProfile(ct, c.Profile)
+	profile, err := record.FindProfile(ct, c.Profile)
 	if err != nil {
 		return err
 	}
 	accounts := compile.Accounts(ct, topology, profile)
 	if c.Account != "" {
-		account, err := space.AccountOf(ct, topology, profile, c.Account)
+		account, err := record.AccountOf(ct, topology, profile, c.Account)
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // scopeSchema names the JSON form of a template.
@@ -48,7 +48,7 @@ func (c *CompileCmd) templates(a *app.App, ct *contract.Contract, topology *cont
 		}
 		t, err := compile.NewTemplate(ct, topology, profile, in, account)
 		if err != nil {
-			return space.NoTemplate(err)
+			return record.NoTemplate(err)
 		}
 		if err := credential.CheckTemplate(ct, topology, t, in); err != nil {
 			return err

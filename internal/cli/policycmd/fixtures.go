@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/mint/fixtures"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/spaces"
 )
 
@@ -34,7 +34,7 @@ type fixturesFlags struct {
 
 // build makes the fixtures of the contract.
 func (f fixturesFlags) build(a *app.App) (*fixtures.Set, error) {
-	ct, err := space.LoadIn(f.Contract, f.Env)
+	ct, err := record.LoadIn(f.Contract, f.Env)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/describe"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/reference"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -54,7 +54,7 @@ func (c *matrixCheckCmd) Run(a *app.App) error {
 		defer fmt.Fprintf(a.Stderr, "cotalctl: warning: %[1]s was not checked; run cotalctl matrix check %[1]s\n", flags.LocalPolicy)
 	}
 	for _, name := range names {
-		ct, err := space.LoadIn(name, c.Env)
+		ct, err := record.LoadIn(name, c.Env)
 		if err != nil {
 			return err
 		}
@@ -166,7 +166,7 @@ func (c *matrixShowCmd) Run(a *app.App) error {
 }
 
 func (c *matrixShowCmd) run(a *app.App) error {
-	ct, topology, _, err := c.LoadFor(a, c.Dir, c.Space, space.MustExist)
+	ct, topology, _, err := c.LoadFor(a, c.Dir, c.Space, record.MustExist)
 	if err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func (c *matrixShowCmd) run(a *app.App) error {
 		defer fmt.Fprintf(a.Stderr, "cotalctl: note: this is %s; for your policy, add --policy %s\n", ct.Name, show.Arg(file))
 	}
 	if c.Profile != "" {
-		if _, err := space.FindProfile(ct, c.Profile); err != nil {
+		if _, err := record.FindProfile(ct, c.Profile); err != nil {
 			return err
 		}
 	}

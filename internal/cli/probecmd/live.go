@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
 	"github.com/cotalctl/cotalctl/internal/tool/probe/live"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -48,7 +48,7 @@ func (c *ProbeCmd) liveRun(a *app.App, plan *probe.Plan, report *probe.Report, s
 
 // liveMinted probes with short-lived credentials from the space directory.
 func (c *ProbeCmd) liveMinted(a *app.App, report *probe.Report) error {
-	minter, err := space.NewBriefMinter(a.Env(), c.Dir, c.Space)
+	minter, err := minting.NewBriefMinter(a.Env(), c.Dir, c.Space)
 	if errors.Is(err, keydir.ErrNotMade) {
 		return exit.Failed(fmt.Errorf("there is no space directory %s to mint from", show.Path(c.Dir)),
 			"try an existing credential with --creds FILE")
@@ -74,7 +74,7 @@ func (c *ProbeCmd) liveMinted(a *app.App, report *probe.Report) error {
 	return err
 }
 
-func (c *ProbeCmd) mintAndAsk(a *app.App, run live.Run, minter *space.BriefMinter, u *probe.User) error {
+func (c *ProbeCmd) mintAndAsk(a *app.App, run live.Run, minter *minting.BriefMinter, u *probe.User) error {
 	if why := whyNotLive(run.Plan.Contract, u); why != "" && c.All {
 		run.Report.Omit(why, u.Name)
 		return nil

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/probe"
 	"github.com/cotalctl/cotalctl/internal/tool/probe/sandbox"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -128,7 +128,7 @@ func (c *ProbeCmd) ownBroker(a *app.App, report *probe.Report) error {
 
 // plan compiles the users to probe. key is the public key of an existing login, or "".
 func (c *ProbeCmd) plan(a *app.App, key string) (*probe.Plan, error) {
-	ct, topology, name, err := c.LoadFor(a, c.Dir, c.Space, space.MayBeFree)
+	ct, topology, name, err := c.LoadFor(a, c.Dir, c.Space, record.MayBeFree)
 	if err != nil {
 		return nil, err
 	}
@@ -156,11 +156,11 @@ func (c *ProbeCmd) plan(a *app.App, key string) (*probe.Plan, error) {
 }
 
 func (c *ProbeCmd) add(a *app.App, plan *probe.Plan, name, key string) error {
-	profile, err := space.FindProfile(plan.Contract, name)
+	profile, err := record.FindProfile(plan.Contract, name)
 	if err != nil {
 		return err
 	}
-	if _, err := space.AccountOf(plan.Contract, plan.Topology, profile, c.Account); err != nil && !c.All {
+	if _, err := record.AccountOf(plan.Contract, plan.Topology, profile, c.Account); err != nil && !c.All {
 		return err
 	}
 	params := c.Given(a)

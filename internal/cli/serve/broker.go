@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
@@ -82,7 +83,7 @@ func (f BrokerFlags) listen(a *app.App, o keydir.ServerOptions) (_ keydir.Server
 func (f BrokerFlags) open(a *app.App, anyway bool) (*keydir.Dir, *space.Hosted, keydir.ServerOptions, error) {
 	d, err := keydir.Open(f.Dir)
 	if errors.Is(err, keydir.ErrNotMade) {
-		return nil, nil, keydir.ServerOptions{}, space.NoDir(f.Dir, keydir.ErrNotMade)
+		return nil, nil, keydir.ServerOptions{}, record.NoDir(f.Dir, keydir.ErrNotMade)
 	}
 	if err != nil {
 		return nil, nil, keydir.ServerOptions{}, err

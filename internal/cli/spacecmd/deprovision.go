@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 type DeprovisionCmd struct {
@@ -21,7 +21,7 @@ func (deprovisionPrincipalCmd) Help() string {
 }
 
 func (c *deprovisionPrincipalCmd) Run(a *app.App) error {
-	return c.Use(a, c.need(), func(a *app.App) error { return c.deprovision(a, space.Principal) })
+	return c.Use(a, c.need(), func(a *app.App) error { return c.deprovision(a, record.Principal) })
 }
 
 type deprovisionEndpointCmd struct {
@@ -40,9 +40,9 @@ func (c *deprovisionEndpointCmd) Run(a *app.App) error {
 }
 
 func (c *deprovisionEndpointCmd) run(a *app.App) error {
-	lifecycle := space.Endpoint
+	lifecycle := record.Endpoint
 	if c.InstanceOnly {
-		lifecycle = space.Instance
+		lifecycle = record.Instance
 	}
 	err := c.deprovision(a, lifecycle)
 	if err == nil && !c.Plan {
@@ -64,7 +64,7 @@ func (c *HolderFlags) deprovision(a *app.App, lifecycle string) error {
 	}
 	defer s.Close()
 	change, err := s.RemoveHolder(lifecycle, c.Given(a))
-	if err = c.Finish(a, change, err); err != nil || c.Plan || lifecycle != space.Principal {
+	if err = c.Finish(a, change, err); err != nil || c.Plan || lifecycle != record.Principal {
 		return err
 	}
 	note := "credentials minted for it stay valid until they expire"

@@ -4,6 +4,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
@@ -28,7 +29,7 @@ func (provisionPrincipalCmd) Help() string {
 }
 
 func (c *provisionPrincipalCmd) Run(a *app.App) error {
-	return c.Use(a, c.need(), func(a *app.App) error { return c.provision(a, space.Principal, c.FitFlags) })
+	return c.Use(a, c.need(), func(a *app.App) error { return c.provision(a, record.Principal, c.FitFlags) })
 }
 
 type provisionEndpointCmd struct {
@@ -43,7 +44,7 @@ func (provisionEndpointCmd) Help() string {
 }
 
 func (c *provisionEndpointCmd) Run(a *app.App) error {
-	return c.Use(a, c.need(), func(a *app.App) error { return c.provision(a, space.Endpoint, c.FitFlags) })
+	return c.Use(a, c.need(), func(a *app.App) error { return c.provision(a, record.Endpoint, c.FitFlags) })
 }
 
 // provision runs the doctor's checks, then creates what one holder of a lifecycle owns.

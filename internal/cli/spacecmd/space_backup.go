@@ -14,8 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -184,7 +186,7 @@ func (c *spaceBackupCmd) run(a *app.App) error {
 func (c *spaceBackupCmd) spacesHere(a *app.App) (names []string, err error) {
 	d, err := keydir.OpenRecords(c.Dir)
 	if err != nil {
-		return nil, space.NoDir(c.Dir, err)
+		return nil, record.NoDir(c.Dir, err)
 	}
 	all, err := d.Spaces()
 	for _, name := range all {
@@ -212,7 +214,7 @@ func (c *spaceBackupCmd) backUp(a *app.App, req space.Request, store backup.Stor
 		return nil, err
 	}
 	defer w.Abort()
-	_, err = s.Export(w)
+	_, err = transfer.Export(s, w)
 	return &madeBackup{w.Manifest, []string{}}, err
 }
 

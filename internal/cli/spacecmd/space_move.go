@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/move"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -70,8 +71,6 @@ func (c *SpaceMoveCmd) RunIn(a *app.App, env *space.Env) error {
 	if err != nil || c.Undo || c.Drop {
 		return c.CarryOut(a, change, err)
 	}
-	record, _ := space.Recorded(c.Dir, c.Name) // the plan has read it
-	a.Plane.WarnOfSystemCreds(a, c.Name, record.Plane, c.To)
 	if c.Plan || c.JSON() {
 		return c.CarryOut(a, change, nil)
 	}
@@ -89,8 +88,8 @@ func (c *SpaceMoveCmd) RunIn(a *app.App, env *space.Env) error {
 
 // holdsSpaceDir reports whether path contains a .cotal directory and is not a space directory itself.
 func holdsSpaceDir(path string) bool {
-	inner, _ := space.OpenIfMade(filepath.Join(path, ".cotal"))
-	outer, _ := space.OpenIfMade(path)
+	inner, _ := record.OpenIfMade(filepath.Join(path, ".cotal"))
+	outer, _ := record.OpenIfMade(path)
 	return inner != nil && outer == nil
 }
 
@@ -129,7 +128,7 @@ func (c *SpaceMoveCmd) request(a *app.App) (r move.Request, err error) {
 	}
 	to, err := workspace.Local(c.To).Servers(a.Ctx, ask)
 	r.From, r.To = space.On(from, c.Dir, c.Name), space.On(to, c.To, c.Name)
-	r.To = space.Unplaced(c.NoPlacement, r.To)
+	r.Unplaced = c.NoPlacement
 	r.From.PlanOnly, r.To.PlanOnly = c.Plan, c.Plan
 	r.To.Fit, r.To.Replicas = new(c.FitFlags.Before(a, "space move", to)), c.Replicas
 	return r, err

@@ -18,8 +18,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -211,7 +213,7 @@ func (c *spaceRestoreCmd) confirm(a *app.App, found []*restoration) error {
 
 // resumesEnding reports whether an unfinished restore of the space had --end-credentials.
 func (c *spaceRestoreCmd) resumesEnding(r *restoration) bool {
-	d, _ := space.OpenIfMade(c.Dir) // the restore reports errors
+	d, _ := record.OpenIfMade(c.Dir) // the restore reports errors
 	if d == nil {
 		return false
 	}
@@ -221,7 +223,7 @@ func (c *spaceRestoreCmd) resumesEnding(r *restoration) bool {
 
 func (c *spaceRestoreCmd) warnOfOperators(a *app.App, found []*restoration) {
 	known := slices.Clone(c.Operator)
-	if d, _ := space.OpenIfMade(c.Dir); d != nil {
+	if d, _ := record.OpenIfMade(c.Dir); d != nil {
 		known = append(known, d.SignerKey())
 	}
 	for _, r := range found {
@@ -269,16 +271,16 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 	if c.Prepare {
 		return c.prepare(a, req, r)
 	}
-	want := space.ImportRequest{Request: req, EndCredentials: c.EndCredentials}
+	want := transfer.ImportRequest{Unplaced: c.NoPlacement, Request: req, EndCredentials: c.EndCredentials}
 	want.Remembered = servers.URLs != "" && !c.NamesServers()
 	want.Checked = func(info keydir.SpaceInfo) { a.Plane.WarnOfSystemCreds(a, r.Space, info.Plane, c.Dir) }
-	change, release, err := space.Import(a.Env(), want, r.reader)
-	if c.EndCredentials && errors.Is(err, space.ErrRestored) {
+	change, release, err := transfer.Import(a.Env(), want, r.reader)
+	if c.EndCredentials && errors.Is(err, transfer.ErrRestored) {
 		return exit.Refused(errors.Unwrap(err), `its credentials still work: end them with cotalctl revoke "*", and secrets with a takeover`)
 	}
-	if c.All && errors.Is(err, space.ErrRestored) { // an earlier run restored this space
+	if c.All && errors.Is(err, transfer.ErrRestored) { // an earlier run restored this space
 		if r.Restored = true; !c.JSON() {
-			app.PrintLines(a.Stdout, fmt.Sprintf("space %s %s, and stays as it is", r.Space, space.ErrRestored))
+			app.PrintLines(a.Stdout, fmt.Sprintf("space %s %s, and stays as it is", r.Space, transfer.ErrRestored))
 		}
 		return nil
 	}
@@ -318,7 +320,7 @@ func (c *spaceRestoreCmd) prepare(a *app.App, req space.Request, r *restoration)
 		req = space.Under(withKeyFile(space.Operator{}, c.OperatorKey), req)
 		next = "run this with --remember in place of --prepare, --operator-key and --creds"
 	}
-	if err := space.Prepare(a.Env(), req, r.reader); err != nil || c.JSON() {
+	if err := transfer.Prepare(a.Env(), req, r.reader); err != nil || c.JSON() {
 		return err
 	}
 	app.PrintLines(a.Stdout, fmt.Sprintf("%s is ready for space %s, which is not restored yet", show.Path(c.Dir), r.Space), next)
@@ -329,12 +331,12 @@ func (c *spaceRestoreCmd) target(a *app.App, servers connect.Servers, name strin
 	req := c.request(servers, name)
 	req.Replicas, req.PlanOnly, req.Fit = c.Replicas, c.Plan, new(c.Before(a, "space restore", servers))
 	req.Shared = a.Work.State != nil
-	return space.Unplaced(c.NoPlacement, req)
+	return req
 }
 
 func (c *spaceRestoreCmd) undo(a *app.App, servers connect.Servers) error {
-	err := space.GiveUpImport(a.Env(), c.target(a, servers, c.Name))
-	if errors.Is(err, space.ErrNoImport) {
+	err := transfer.GiveUpImport(a.Env(), c.target(a, servers, c.Name))
+	if errors.Is(err, transfer.ErrNoImport) {
 		return exit.Refused(err, "--undo cannot remove a space that is in use")
 	}
 	if err == nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -121,7 +122,7 @@ func (c *initCmd) source(a *app.App, p *state.Pointer) (u upload, err error) {
 	case absent != nil:
 		return upload{fill: func(s *state.Session) error { return space.MakeDir(a.Env(), s.Path(state.Dir)) }}, nil
 	}
-	u = upload{home: space.Target{Dir: c.Dir}.Home(), aside: c.Dir}
+	u = upload{home: record.Home(c.Dir), aside: c.Dir}
 	u.fill = func(s *state.Session) error { return s.Import(c.Dir, state.Dir, nil) }
 	u.while = func(upload func() error) error { return space.WhilePortable(a.Env(), c.Dir, upload) }
 	return u, nil

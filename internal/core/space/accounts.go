@@ -25,11 +25,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// accountUpdate brings the accounts of a space, in the directory and on the servers, in line with the contract and with one command's edit.
-type accountUpdate struct {
+// AccountUpdate brings the accounts of a space, in the directory and on the servers, in line with the contract and with one command's edit.
+type AccountUpdate struct {
 	*Space
-	edit     accountEdit
-	accounts []accountState           // filled by inspectAccounts
+	Edit     AccountEdit
+	Accounts []AccountState           // filled by inspectAccounts
 	shareErr error                    // from the AccountSpec.Claims callback, which cannot return one
 	parts    map[string]*accountParts // by account; filled on first use
 	names    map[string]string        // of the accounts, by public key; filled on first use
@@ -39,11 +39,11 @@ type accountUpdate struct {
 type accountParts struct {
 	logins   Logins
 	passages []jwtplan.Passage // those that it exports or imports
-	scoped   []keydir.ScopedKey
+	Scoped   []keydir.ScopedKey
 }
 
-// partsOf deals out profiles, exports and scoped keys to all accounts at once, and returns those of one.
-func (u *accountUpdate) partsOf(account string) *accountParts {
+// PartsOf deals out profiles, exports and scoped keys to all accounts at once, and returns those of one.
+func (u *AccountUpdate) PartsOf(account string) *accountParts {
 	first := u.parts == nil
 	if first {
 		u.parts = map[string]*accountParts{}
@@ -55,67 +55,67 @@ func (u *accountUpdate) partsOf(account string) *accountParts {
 	if !first {
 		return of(account)
 	}
-	for _, p := range u.contract.Profiles {
-		for _, name := range compile.Accounts(u.contract, u.topology, p) {
+	for _, p := range u.Contract.Profiles {
+		for _, name := range compile.Accounts(u.Contract, u.Topology, p) {
 			of(name).logins.add(p)
 		}
 	}
-	passages, err := jwtplan.Passages(u.contract, u.topology, u.name)
+	passages, err := jwtplan.Passages(u.Contract, u.Topology, u.Name)
 	u.shareErr = errors.Join(u.shareErr, err)
 	for _, x := range passages {
 		of(x.From).passages, of(x.To).passages = append(of(x.From).passages, x), append(of(x.To).passages, x)
 	}
-	for _, k := range u.info.Scoped {
-		of(k.Account).scoped = append(of(k.Account).scoped, k)
+	for _, k := range u.Info.Scoped {
+		of(k.Account).Scoped = append(of(k.Account).Scoped, k)
 	}
 	return of(account)
 }
 
 // planAccounts inspects every account of the space for an edit.
-func (s *Space) planAccounts(edit accountEdit) (*accountUpdate, error) {
-	u := &accountUpdate{Space: s, edit: edit}
-	return u, u.inspectAccounts()
+func (s *Space) planAccounts(edit AccountEdit) (*AccountUpdate, error) {
+	u := &AccountUpdate{Space: s, Edit: edit}
+	return u, u.InspectAccounts()
 }
 
-// accountState compares one account in the directory with the broker's copy.
-type accountState struct {
-	name    string
-	spec    keydir.AccountSpec
-	change  keydir.Change
-	diff    []string
-	kept    []string // plan lines for the claims that other programs added
-	had     *keydir.Account
+// AccountState compares one account in the directory with the broker's copy.
+type AccountState struct {
+	Name    string
+	Spec    keydir.AccountSpec
+	Change  keydir.Change
+	Diff    []string
+	Kept    []string // plan lines for the claims that other programs added
+	Had     *keydir.Account
 	fresh   bool // no server knows the account yet
 	deleted bool // see [accounts.Writer.Deleted]
-	stale   bool // some server has a different JWT than the directory, or none
+	Stale   bool // some server has a different JWT than the directory, or none
 }
 
-func (s *Space) accountActions(acc *accountState) []provision.Action {
-	name := s.accountLabel(acc.name)
-	action := provision.Action{Kind: provision.KindAccount, Name: name, Account: acc.name, Action: string(acc.change), Diff: acc.diff}
-	if acc.change == keydir.None && acc.stale {
+func (s *Space) AccountActions(acc *AccountState) []provision.Action {
+	name := s.AccountLabel(acc.Name)
+	action := provision.Action{Kind: provision.KindAccount, Name: name, Account: acc.Name, Action: string(acc.Change), Diff: acc.Diff}
+	if acc.Change == keydir.None && acc.Stale {
 		action.Action, action.Diff = provision.Update, acc.behind()
 	}
 	if action.Action != provision.None {
-		action.Diff = append(action.Diff, acc.kept...)
+		action.Diff = append(action.Diff, acc.Kept...)
 	}
 	action.Diff = append([]string{}, action.Diff...) // never nil, so the JSON has an array
-	key := provision.Action{Kind: provision.KindKey, Name: name + " signing key", Account: acc.name, Action: provision.None, Diff: []string{}}
-	if acc.change == keydir.Create {
+	key := provision.Action{Kind: provision.KindKey, Name: name + " signing key", Account: acc.Name, Action: provision.None, Diff: []string{}}
+	if acc.Change == keydir.Create {
 		key.Action = provision.Create
 	}
 	return []provision.Action{action, key}
 }
 
 // behind returns plan lines that show how the servers' JWTs differ from the directory's.
-func (acc *accountState) behind() []string {
+func (acc *AccountState) behind() []string {
 	var out []string
-	for _, token := range acc.spec.Held {
+	for _, token := range acc.Spec.Held {
 		if token == "" {
 			out = append(out, "broker: missing on a server → the directory's JWT")
 			continue
 		}
-		diff, err := acc.had.DiffAccount(token)
+		diff, err := acc.Had.DiffAccount(token)
 		if err != nil || len(diff) == 0 {
 			diff = []string{"broker: another JWT → the directory's"}
 		}
@@ -126,83 +126,83 @@ func (acc *accountState) behind() []string {
 }
 
 // outdated reports whether a server lacks the account's current signing key, and so rejects all new credentials.
-func (acc *accountState) outdated() bool {
-	return acc.had != nil && slices.ContainsFunc(acc.spec.Held, func(token string) bool { return token != "" && !keydir.SignedBy(token, acc.had.Signing) })
+func (acc *AccountState) outdated() bool {
+	return acc.Had != nil && slices.ContainsFunc(acc.Spec.Held, func(token string) bool { return token != "" && !keydir.SignedBy(token, acc.Had.Signing) })
 }
 
-// storelessAccounts returns the accounts that need not be asked for their stores: new ones, or all if nothing has or needs JetStream.
-func (u *accountUpdate) storelessAccounts() []string {
-	c := u.servers.home.Census
-	if c == nil || len(u.contract.Resources) > 0 || slices.ContainsFunc(c.Servers, func(s *census.Server) bool { return s.JetStream }) {
+// StorelessAccounts returns the accounts that need not be asked for their stores: new ones, or all if nothing has or needs JetStream.
+func (u *AccountUpdate) StorelessAccounts() []string {
+	c := u.Servers.Home.Census
+	if c == nil || len(u.Contract.Resources) > 0 || slices.ContainsFunc(c.Servers, func(s *census.Server) bool { return s.JetStream }) {
 		return u.freshAccounts()
 	}
-	return u.topology.Accounts
+	return u.Topology.Accounts
 }
 
-// catchUp pushes a signing key that was rotated while the servers were not reached, and an account that was deleted from them or that they
+// CatchUp pushes a signing key that was rotated while the servers were not reached, and an account that was deleted from them or that they
 // have under a retired key. Until then they reject the credentials that provisioning needs to inspect the streams.
-func (u *accountUpdate) catchUp(push func() error) error {
-	refused := func(acc accountState) bool {
-		return acc.outdated() || slices.ContainsFunc(acc.spec.Held, u.servers.home.Distrusts) || acc.deleted && !u.req.PlanOnly
+func (u *AccountUpdate) CatchUp(push func() error) error {
+	refused := func(acc AccountState) bool {
+		return acc.outdated() || slices.ContainsFunc(acc.Spec.Held, u.Servers.Home.Distrusts) || acc.deleted && !u.Request.PlanOnly
 	}
-	if !slices.ContainsFunc(u.accounts, refused) {
+	if !slices.ContainsFunc(u.Accounts, refused) {
 		return nil
 	}
-	if u.req.PlanOnly {
-		return exit.Refused(fmt.Errorf("the servers do not have the new signing key of space %s yet, so its streams cannot be inspected", u.name),
+	if u.Request.PlanOnly {
+		return exit.Refused(fmt.Errorf("the servers do not have the new signing key of space %s yet, so its streams cannot be inspected", u.Name),
 			"run it without --plan, which pushes the key first")
 	}
-	return target.InTurn(push, u.inspectAccounts)
+	return target.InTurn(push, u.InspectAccounts)
 }
 
-// inspectAccounts compares the spec of each account with the directory and with the running broker.
-func (u *accountUpdate) inspectAccounts() error {
-	if err := u.checkCalloutName(); err != nil {
+// InspectAccounts compares the spec of each account with the directory and with the running broker.
+func (u *AccountUpdate) InspectAccounts() error {
+	if err := u.CheckCalloutName(); err != nil {
 		return err
 	}
-	u.accounts, u.parts = nil, nil
-	most := u.servers.maxPayload()
-	for _, name := range u.topology.Accounts {
-		acc := accountState{name: name, spec: u.accountSpec(name), change: keydir.Create, fresh: true}
-		acc.spec.MaxJWT = most
-		if u.dir != nil {
-			if err := u.inspect(&acc); err != nil {
+	u.Accounts, u.parts = nil, nil
+	most := u.Servers.MaxPayload()
+	for _, name := range u.Topology.Accounts {
+		acc := AccountState{Name: name, Spec: u.AccountSpec(name), Change: keydir.Create, fresh: true}
+		acc.Spec.MaxJWT = most
+		if u.Dir != nil {
+			if err := u.Inspect(&acc); err != nil {
 				return err
 			}
 		}
-		if acc.change == keydir.Create {
-			if err := u.reserveAccount(acc.spec); err != nil {
+		if acc.Change == keydir.Create {
+			if err := u.reserveAccount(acc.Spec); err != nil {
 				return err
 			}
 		}
-		u.accounts = append(u.accounts, acc)
+		u.Accounts = append(u.Accounts, acc)
 	}
-	return u.inspectCallout()
+	return u.InspectCallout()
 }
 
-// inspectCallout adds the callout's account to the plan, if the servers have another version of it.
-func (u *accountUpdate) inspectCallout() error {
-	if !u.info.Callout || u.dir == nil {
+// InspectCallout adds the callout's account to the plan, if the servers have another version of it.
+func (u *AccountUpdate) InspectCallout() error {
+	if !u.Info.Callout || u.Dir == nil {
 		return nil
 	}
-	a, err := u.dir.Account(u.name, keydir.CalloutAccount)
+	a, err := u.Dir.Account(u.Name, keydir.CalloutAccount)
 	if errors.Is(err, keydir.ErrNotFound) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	acc := accountState{name: keydir.CalloutAccount, spec: accounts.DenialSpec(a, keydir.Denial{}, nil, u.env.Now())}
-	acc.spec.Adopt = u.edit.adopt
-	err = u.inspect(&acc)
-	if acc.stale {
-		u.accounts = append(u.accounts, acc)
+	acc := AccountState{Name: keydir.CalloutAccount, Spec: accounts.DenialSpec(a, keydir.Denial{}, nil, u.Env.Now())}
+	acc.Spec.Adopt = u.Edit.Adopt
+	err = u.Inspect(&acc)
+	if acc.Stale {
+		u.Accounts = append(u.Accounts, acc)
 	}
 	return err
 }
 
-// inspect plans the change of one account.
-func (u *accountUpdate) inspect(acc *accountState) error {
-	held, err := u.dir.Account(u.name, acc.spec.Account)
+// Inspect plans the change of one account.
+func (u *AccountUpdate) Inspect(acc *AccountState) error {
+	held, err := u.Dir.Account(u.Name, acc.Spec.Account)
 	switch {
 	case errors.Is(err, keydir.ErrNotFound):
 	case err != nil:
@@ -212,80 +212,80 @@ func (u *accountUpdate) inspect(acc *accountState) error {
 			return err
 		}
 	}
-	plan, err := u.dir.PlanAccount(acc.spec)
+	plan, err := u.Dir.PlanAccount(acc.Spec)
 	if err := errors.Join(err, u.shareErr); err != nil {
 		return err
 	}
-	acc.change, acc.diff = plan.Change, plan.Diff
+	acc.Change, acc.Diff = plan.Change, plan.Diff
 	switch {
 	case plan.Change == keydir.Create:
-		return u.checkNeverCreated(acc.name)
+		return u.checkNeverCreated(acc.Name)
 	case plan.Adopt: // the servers already have the right JWT
-		acc.stale = len(acc.spec.Held) > 1
+		acc.Stale = len(acc.Spec.Held) > 1
 	}
 	for _, path := range plan.Kept {
-		acc.kept = append(acc.kept, "kept: "+path)
+		acc.Kept = append(acc.Kept, "kept: "+path)
 	}
 	return nil
 }
 
 // lookUp fetches the JWTs that the servers have for an account.
-func (s *Space) lookUp(acc *accountState, held *keydir.Account) error {
+func (s *Space) lookUp(acc *AccountState, held *keydir.Account) error {
 	var err error
-	if acc.spec.Held, err = s.servers.held(held.Public); err != nil {
+	if acc.Spec.Held, err = s.Servers.Held(held.Public); err != nil {
 		return err
 	}
-	acc.had, acc.stale = held, !slices.Equal(acc.spec.Held, []string{held.JWT})
-	acc.deleted = s.writer().Deleted(held)
-	acc.fresh, err = s.writer().Unknown(s.env.Context, held.Public)
+	acc.Had, acc.Stale = held, !slices.Equal(acc.Spec.Held, []string{held.JWT})
+	acc.deleted = s.Writer().Deleted(held)
+	acc.fresh, err = s.Writer().Unknown(s.Env.Context, held.Public)
 	return err
 }
 
 // checkNeverCreated refuses to create an account for a space that is already provisioned. space.yaml is written after the accounts, so the
 // JWT must have been lost. A new account would orphan the data while the old credentials kept working.
-func (u *accountUpdate) checkNeverCreated(account string) error {
-	if !u.provisioned() || slices.Contains(u.edit.added, account) {
+func (u *AccountUpdate) checkNeverCreated(account string) error {
+	if !u.Provisioned() || slices.Contains(u.Edit.Added, account) {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("space %s was provisioned, but the JWT of its account %s is missing from %s", u.name, account, show.Path(u.req.Dir)),
-		"restore it from a backup; the broker's copy is in "+filepath.Join(show.Path(u.req.Dir), "resolver"))
+	return exit.Refused(fmt.Errorf("space %s was provisioned, but the JWT of its account %s is missing from %s", u.Name, account, show.Path(u.Request.Dir)),
+		"restore it from a backup; the broker's copy is in "+filepath.Join(show.Path(u.Request.Dir), "resolver"))
 }
 
-// accountEdit lists the rotations and revocations to apply to a space's accounts. The zero value changes nothing.
-type accountEdit struct {
-	rotations map[string]*keydir.Rotation // keyed by account
-	dropOld   bool
-	outdated  []keydir.Issued // credentials that apply revokes
-	added     []string        // accounts that a policy adds to its space
-	dropped   []string        // scoped signing keys to remove
-	keep      bool            // change no grant, limit or export: the contract's file may not be what was last provisioned
+// AccountEdit lists the rotations and revocations to apply to a space's accounts. The zero value changes nothing.
+type AccountEdit struct {
+	Rotations map[string]*keydir.Rotation // keyed by account
+	DropOld   bool
+	Outdated  []keydir.Issued // credentials that apply revokes
+	Added     []string        // accounts that a policy adds to its space
+	Dropped   []string        // scoped signing keys to remove
+	Keep      bool            // change no grant, limit or export: the contract's file may not be what was last provisioned
 	scoped    string          // with keep: the one scoped key whose template is compiled
-	reclaim   bool            // see keydir.AccountSpec
-	adopt     bool            // see keydir.AccountSpec
+	Reclaim   bool            // see keydir.AccountSpec
+	Adopt     bool            // see keydir.AccountSpec
 }
 
-// accountSpec returns the desired state of an account: the contract's settings with the edit applied.
-func (u *accountUpdate) accountSpec(name string) keydir.AccountSpec {
-	rotation := u.edit.rotations[name]
-	keep := u.edit.keep || u.unread
-	return keydir.AccountSpec{Space: u.name, Account: keydir.AccountID(u.topology.Accounts, name), Now: u.env.Now(), Rand: u.env.Rand,
-		Rotation: rotation, DropOld: u.edit.dropOld && rotation != nil, Keep: keep,
-		Reclaim: u.edit.reclaim, Adopt: u.edit.adopt,
+// AccountSpec returns the desired state of an account: the contract's settings with the edit applied.
+func (u *AccountUpdate) AccountSpec(name string) keydir.AccountSpec {
+	rotation := u.Edit.Rotations[name]
+	keep := u.Edit.Keep || u.WithoutContract
+	return keydir.AccountSpec{Space: u.Name, Account: keydir.AccountID(u.Topology.Accounts, name), Now: u.Env.Now(), Rand: u.Env.Rand,
+		Rotation: rotation, DropOld: u.Edit.DropOld && rotation != nil, Keep: keep,
+		Reclaim: u.Edit.Reclaim, Adopt: u.Edit.Adopt,
 		Claims: func(claims *jwt.AccountClaims) {
-			claims.SigningKeys.Remove(u.edit.dropped...)
+			claims.SigningKeys.Remove(u.Edit.Dropped...)
 			switch {
 			case !keep:
-				u.partsOf(name).logins.allow(claims)
-				for key, limit := range u.topology.Limits[name] {
+				u.PartsOf(name).logins.allow(claims)
+				for key, limit := range u.Topology.Limits[name] {
 					*jwtplan.LimitIn(claims, key) = limit.Value
 				}
 				u.shareErr = errors.Join(u.shareErr, u.share(name, claims), u.scopes(name, claims))
-			case u.edit.scoped != "":
+			case u.Edit.scoped != "":
 				u.shareErr = errors.Join(u.shareErr, u.scopes(name, claims))
-			case len(u.edit.rotations) > 0:
+			case len(u.Edit.Rotations) > 0:
 				u.shareErr = errors.Join(u.shareErr, u.renewImports(name, claims))
 			}
-			for _, i := range u.edit.outdated {
+			for _, i := range u.Edit.Outdated {
 				if i.Account == claims.Subject {
 					claims.RevokeAt(i.User, time.Unix(i.IssuedAt, 0))
 				}
@@ -293,9 +293,9 @@ func (u *accountUpdate) accountSpec(name string) keydir.AccountSpec {
 		}}
 }
 
-// ensure writes the JWT of each account that differs from its spec.
-func (u *accountUpdate) ensure(specs ...keydir.AccountSpec) error {
-	return u.update(func(r accounts.Record) error {
+// Ensure writes the JWT of each account that differs from its spec.
+func (u *AccountUpdate) Ensure(specs ...keydir.AccountSpec) error {
+	return u.Update(func(r accounts.Record) error {
 		for _, spec := range specs {
 			if _, _, err := r.Ensure(spec); err != nil || u.shareErr != nil {
 				return errors.Join(err, u.shareErr)
@@ -305,54 +305,46 @@ func (u *accountUpdate) ensure(specs ...keydir.AccountSpec) error {
 	})
 }
 
-// revise lets a copy of the directory notice a change that no account shows, such as one of the roster or the contract. But such a change
+// Revise lets a copy of the directory notice a change that no account shows, such as one of the roster or the contract. But such a change
 // must not need a push where it can have none.
-func (u *accountUpdate) revise() error {
-	if !u.provisioned() || u.req.Offline || u.servers.home.TakesNoPush() {
+func (u *AccountUpdate) Revise() error {
+	if !u.Provisioned() || u.Request.Offline || u.Servers.Home.TakesNoPush() {
 		return nil
 	}
-	spec := u.accounts[0].spec
+	spec := u.Accounts[0].Spec
 	spec.Revise = true
-	return u.ensure(spec)
+	return u.Ensure(spec)
 }
 
-// chosen returns the accounts that a command acts on: the named account, or all for "".
-func (s *Space) chosen(account string) ([]string, error) {
-	declared := s.topology.Accounts // the check may replace them with the directory's
+// Chosen returns the accounts that a command acts on: the named account, or all for "".
+func (s *Space) Chosen(account string) ([]string, error) {
+	declared := s.Topology.Accounts // the check may replace them with the directory's
 	if err := s.checkAccountsDeclared(); err != nil {
 		return nil, err
 	}
-	unknown := func(name string) bool { return !slices.Contains(s.topology.Accounts, name) }
+	unknown := func(name string) bool { return !slices.Contains(s.Topology.Accounts, name) }
 	switch {
 	case account == "":
-		return s.topology.Accounts, nil
+		return s.Topology.Accounts, nil
 	case account == contract.SystemAccount:
 		return nil, exit.Usage(fmt.Errorf("--account %q is not an account of a space", account), "its key is replaced with cotalctl rotate system")
 	case account == declared[0] && unknown(account) && !slices.ContainsFunc(declared[1:], unknown):
 		// The directory stores the first account as "". It has all others of the contract by name, so this one must be the first.
-		return s.topology.Accounts[:1], nil
-	case s.unread && unknown(account):
+		return s.Topology.Accounts[:1], nil
+	case s.WithoutContract && unknown(account):
 		return nil, exit.Usage(fmt.Errorf("--account %q cannot be resolved until the contract loads", account), "leave it out")
 	case unknown(account):
-		return nil, exit.Usage(fmt.Errorf("--account must be one of %s, not %q", strings.Join(s.topology.Accounts, ", "), account),
-			source.Suggest(account, s.topology.Accounts))
+		return nil, exit.Usage(fmt.Errorf("--account must be one of %s, not %q", strings.Join(s.Topology.Accounts, ", "), account),
+			source.Suggest(account, s.Topology.Accounts))
 	}
 	return []string{account}, nil
 }
 
-// accountLabel returns the name of an account as plans print it.
-func (s *Space) accountLabel(account string) string {
-	if len(s.topology.Accounts) > 1 && account != "" || s.info.Callout && account == keydir.CalloutAccount {
-		return s.name + "/" + account
-	}
-	return s.name
-}
-
-// accountUpdates returns the plan actions for the inspected accounts, including a push of those that the broker lacks.
-func (u *accountUpdate) accountUpdates() []provision.Action {
+// AccountUpdates returns the plan actions for the inspected accounts, including a push of those that the broker lacks.
+func (u *AccountUpdate) AccountUpdates() []provision.Action {
 	var out []provision.Action
-	for _, acc := range u.accounts {
-		a := u.accountActions(&acc)[0]
+	for _, acc := range u.Accounts {
+		a := u.AccountActions(&acc)[0]
 		if acc.fresh && a.Action == provision.None {
 			a.Action, a.Diff = provision.Update, []string{"broker: none → the directory's JWT"}
 		}
@@ -361,24 +353,28 @@ func (u *accountUpdate) accountUpdates() []provision.Action {
 	return out
 }
 
-// account reads an account by its name in the topology.
-func (s *Space) account(name string) (*keydir.Account, error) {
-	return s.dir.Account(s.name, keydir.AccountID(s.topology.Accounts, name))
-}
-
-// ensureAccounts writes the JWT of each inspected account. It makes two passes, because an import needs a token from the exporting account,
+// EnsureAccounts writes the JWT of each inspected account. It makes two passes, because an import needs a token from the exporting account,
 // which the first pass may only just create or give a new key.
-func (u *accountUpdate) ensureAccounts() error {
-	specs := slice.Map(u.accounts, func(acc accountState) keydir.AccountSpec { return acc.spec })
-	return u.ensure(slices.Concat(specs, specs)...)
+func (u *AccountUpdate) EnsureAccounts() error {
+	specs := slice.Map(u.Accounts, func(acc AccountState) keydir.AccountSpec { return acc.Spec })
+	return u.Ensure(slices.Concat(specs, specs)...)
 }
 
 // freshAccounts names the accounts that no server knows yet.
-func (u *accountUpdate) freshAccounts() (names []string) {
-	for _, acc := range u.accounts {
+func (u *AccountUpdate) freshAccounts() (names []string) {
+	for _, acc := range u.Accounts {
 		if acc.fresh {
-			names = append(names, acc.name)
+			names = append(names, acc.Name)
 		}
 	}
 	return names
+}
+
+// CheckCalloutName refuses a contract that has an account with the name of the callout's account.
+func (s *Space) CheckCalloutName() error {
+	if s.Info.Callout && slices.Contains(s.Topology.Accounts, keydir.CalloutAccount) {
+		return exit.Refused(fmt.Errorf("the callout of space %s needs the account name %s", s.Name, keydir.CalloutAccount),
+			"give the contract's account another name")
+	}
+	return nil
 }

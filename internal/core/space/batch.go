@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/nats/greeting"
 )
@@ -15,11 +16,11 @@ import (
 // concurrently.
 type Batch struct {
 	env     Env
-	fitness *memo[[3]any, *Fitness] // keyed by contract, topology and whether health was asked for
+	fitness *Memo[[3]any, *Fitness] // keyed by contract, topology and whether health was asked for
 
-	greeted *memo[string, greeting.Info] // by address
+	greeted *Memo[string, greeting.Info] // by address
 
-	editing sync.Mutex // unlike the directory's lock, this one has no timeout
+	Editing sync.Mutex // unlike the directory's lock, this one has no timeout
 
 	// If no server runs, the batch starts an embedded one and keeps the directory locked while it runs.
 	broker *embedded.Server
@@ -37,13 +38,13 @@ func NewBatch(env *Env) *Batch {
 
 // Forget drops the cached contracts and doctor results. No command of the batch may be running.
 func (b *Batch) Forget() {
-	b.env.cache, b.fitness = &cache{}, &memo[[3]any, *Fitness]{}
-	b.greeted = &memo[string, greeting.Info]{}
+	b.env.cache, b.fitness = &cache{}, &Memo[[3]any, *Fitness]{}
+	b.greeted = &Memo[string, greeting.Info]{}
 }
 
 // Rest stops the embedded broker and unlocks the directory. No command of the batch may be running. The batch stays usable.
 func (b *Batch) Rest() {
-	if !b.holds() {
+	if !b.Holds() {
 		return
 	}
 	if err := b.broker.Shutdown(); err != nil {
@@ -53,26 +54,26 @@ func (b *Batch) Rest() {
 	b.broker, b.dir, b.unlock = nil, nil, nil
 }
 
-func (b *Batch) holds() bool { return b != nil && b.broker != nil }
+func (b *Batch) Holds() bool { return b != nil && b.broker != nil }
 
 // keep moves the embedded broker that s started, and the directory's lock, from s to the batch.
 func (b *Batch) keep(s *Space) {
 	if b != nil {
-		b.broker, b.dir, b.unlock, s.unlock = s.servers.broker, s.dir, s.unlock, nil
+		b.broker, b.dir, b.unlock, s.ReleaseLock = s.Servers.Broker, s.Dir, s.ReleaseLock, nil
 	}
 }
 
-func (b *Batch) forSpace() *Env {
+func (b *Batch) ForSpace() *Env {
 	env := b.env
-	env.judge, env.keys = &credential.Judge{}, map[string]signingKey{}
+	env.judge, env.keys = &credential.Judge{}, map[string]SigningKey{}
 	return &env
 }
 
 // Edit calls do with the space that open returns, while the directory is locked.
 func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) error {
-	b.editing.Lock()
-	defer b.editing.Unlock()
-	env := b.forSpace()
+	b.Editing.Lock()
+	defer b.Editing.Unlock()
+	env := b.ForSpace()
 	env.keys = nil // do may replace the keys, so do not cache them
 	s, err := open(env)
 	if err != nil {
@@ -84,26 +85,26 @@ func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) err
 
 // Holders opens a space without keeping the lock. Only [Space.ProvisionHolder] may be called on it. The caller closes it.
 func (b *Batch) Holders(req Request) (*Space, error) {
-	b.editing.Lock()
-	defer b.editing.Unlock()
-	s, err := Open(b.forSpace(), req, ToEdit)
+	b.Editing.Lock()
+	defer b.Editing.Unlock()
+	s, err := Open(b.ForSpace(), req, ToEdit)
 	if err != nil {
 		return nil, err
 	}
 	if !req.PlanOnly {
-		if err := s.servers.record(); err != nil {
+		if err := s.Servers.Record(); err != nil {
 			s.Close()
 			return nil, err
 		}
 	}
 	s.session.ShareConnections()
-	if s.unlocked = true; s.unlock != nil {
-		s.unlock()
+	if s.unlocked = true; s.ReleaseLock != nil {
+		s.ReleaseLock()
 	}
 	return s, nil
 }
 
 // Load is [Choice.Load] with a cache shared by all spaces of a contract.
-func (b *Batch) Load(f Choice, rec Record) (*contract.Contract, *contract.Topology, error) {
+func (b *Batch) Load(f record.Choice, rec record.Record) (*contract.Contract, *contract.Topology, error) {
 	return b.env.load(f, rec)
 }

@@ -1,30 +1,38 @@
 package space
 
 import (
+	"math"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
-func capacitiesOf(snapshot *doctor.Snapshot) (all []provision.Capacity) {
+func CapacitiesOf(snapshot *doctor.Snapshot) (all []provision.Capacity) {
 	for _, a := range snapshot.Varz.Answers {
 		if a.Data == nil || a.Data.JetStream == nil {
 			continue
 		}
 		js := a.Data.JetStream
-		unreserved := map[string]int64{"file": room(js.MaxStore, 0, js.ReservedStore), "memory": room(js.MaxMemory, 0, js.ReservedMemory)}
+		unreserved := map[string]int64{"file": Room(js.MaxStore, 0, js.ReservedStore), "memory": Room(js.MaxMemory, 0, js.ReservedMemory)}
 		all = append(all, provision.Capacity{Server: a.Server.Name, Clustered: js.Meta != nil, Cluster: a.Server.Cluster, Tags: a.Data.Tags,
 			Unreserved: unreserved, MostDuplicates: js.MostDuplicates, MostAckPending: int64(js.MostAckPending), MostBatch: int64(js.MostBatch)})
 	}
 	return all
 }
 
-// capacities returns those of the servers that the doctor has asked for this change, or nil. The figures of a batch are out of date.
-func (v *servers) capacities() []provision.Capacity {
-	if v.fitness == nil || v.fitness.survey == nil || v.env.batch != nil {
+// Capacities returns those of the servers that the doctor has asked for this change, or nil. The figures of a batch are out of date.
+func (v *Servers) Capacities() []provision.Capacity {
+	if v.Fitness == nil || v.Fitness.survey == nil || v.Env.batch != nil {
 		return nil
 	}
-	return v.fitness.survey.capacities
+	return v.Fitness.survey.capacities
 }
 
 // capacityOf returns nil if the broker does not tell.
@@ -34,4 +42,53 @@ func capacityOf(broker *embedded.Server) []provision.Capacity {
 		return nil
 	}
 	return []provision.Capacity{{Unreserved: map[string]int64{"file": disk.Max - disk.Reserved, "memory": memory.Max - memory.Reserved}}}
+}
+
+// StorageSetting names the server's setting for each limit on storage.
+var StorageSetting = map[string]string{contract.LimitDisk: "max_file_store", contract.LimitMemory: "max_memory_store"}
+
+// StandaloneRooms returns the server's storage, by limit. It returns nil for a cluster.
+func (s *Space) StandaloneRooms() (rooms map[string]embedded.Room, err error) {
+	if s.Servers.Broker != nil {
+		disk, memory, err := s.Servers.Broker.Rooms()
+		return map[string]embedded.Room{contract.LimitDisk: disk, contract.LimitMemory: memory}, err
+	}
+	err = s.Servers.AsDoctor(func(nc *nats.Conn) error {
+		if nc.ConnectedClusterName() != "" {
+			return nil
+		}
+		snapshot, err := Gather(s.Env.Context, nc, doctor.Options{Timeout: s.Servers.Timeout, Now: s.Env.Now})
+		if err != nil {
+			return connect.Explained("ask the server for its storage", err)
+		}
+		for _, a := range snapshot.Varz.Answers {
+			if a.Server.ID == nc.ConnectedServerId() && a.Data != nil && a.Data.JetStream != nil {
+				rooms = RoomsOf(a.Data.JetStream)
+			}
+		}
+		return nil
+	})
+	return rooms, err
+}
+
+func RoomsOf(js *doctor.JetStream) map[string]embedded.Room {
+	return map[string]embedded.Room{contract.LimitDisk: {Max: js.MaxStore, Reserved: int64(js.ReservedStore)},
+		contract.LimitMemory: {Max: js.MaxMemory, Reserved: int64(js.ReservedMemory)}}
+}
+
+// SumOfLimits adds up one limit of the accounts, and counts those that have it.
+func SumOfLimits(all []*jwt.AccountClaims, key string) (sum, accounts int64) {
+	for _, claims := range all {
+		if limit := *jwtplan.LimitIn(claims, key); limit >= 0 && claims.Limits.IsJSEnabled() {
+			sum, accounts = contract.Sum(sum, limit), accounts+1
+		}
+	}
+	return sum, accounts
+}
+
+func Room(most int64, used, reserved uint64) int64 {
+	if most < 0 {
+		return math.MaxInt64
+	}
+	return most - int64(min(max(used, reserved), math.MaxInt64))
 }

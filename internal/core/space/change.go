@@ -68,31 +68,31 @@ func (c *Change) refusal(v apply.Verdict) error {
 	return nil
 }
 
-func newPlan(space string, actions ...provision.Action) *provision.Plan {
+func NewPlan(space string, actions ...provision.Action) *provision.Plan {
 	for i := range actions {
 		actions[i].Diff = append([]string{}, actions[i].Diff...) // never nil, so the JSON has an array
 	}
 	return &provision.Plan{Schema: provision.PlanSchema, Space: space, Actions: actions}
 }
 
-// newChange returns a Change that is logged.
-func (s *Space) newChange(plan *provision.Plan, apply func() error) *Change {
-	return s.bareChange(plan, func() error { return logger{s}.around(plan, apply) })
+// NewChange returns a Change that is logged.
+func (s *Space) NewChange(plan *provision.Plan, apply func() error) *Change {
+	return s.BareChange(plan, func() error { return Logger{s}.Around(plan, apply) })
 }
 
-// bareChange returns a Change that also records the named servers after it is applied.
-func (s *Space) bareChange(plan *provision.Plan, apply func() error) *Change {
-	return &Change{Plan: plan, Told: s.servers.told, Apply: func() error {
+// BareChange returns a Change that also records the named servers after it is applied.
+func (s *Space) BareChange(plan *provision.Plan, apply func() error) *Change {
+	return &Change{Plan: plan, Told: s.Servers.Told, Apply: func() error {
 		if err := apply(); err != nil || s.unlocked {
 			return err
 		}
-		return s.servers.record()
+		return s.Servers.Record()
 	}}
 }
 
-// accountChange is newChange for a command that goes on although a server may miss the change, and says so at its end.
-func (s *Space) accountChange(plan *provision.Plan, apply func() error) *Change {
-	change := s.newChange(plan, apply)
+// AccountChange is newChange for a command that goes on although a server may miss the change, and says so at its end.
+func (s *Space) AccountChange(plan *provision.Plan, apply func() error) *Change {
+	change := s.NewChange(plan, apply)
 	change.Missed = s.Unproven
 	return change
 }
@@ -102,8 +102,8 @@ func (s *Space) change(plan *provision.Plan, err error) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.newChange(plan, func() error {
-		if err := s.begin(plan); err != nil {
+	return s.NewChange(plan, func() error {
+		if err := s.Begin(plan); err != nil {
 			return err
 		}
 		return s.applyPlan(plan)
@@ -111,5 +111,5 @@ func (s *Space) change(plan *provision.Plan, err error) (*Change, error) {
 }
 
 func (s *Space) applyPlan(plan *provision.Plan) error {
-	return s.explainRoom(plan.Apply(s.env.Context, s.env.applied))
+	return s.explainRoom(plan.Apply(s.Env.Context, s.Env.Applied))
 }

@@ -51,14 +51,14 @@ func checkLogins(p *contract.Profile, acc *keydir.Account) error {
 // NoteListeners prints a note for each profile that needs a listener which o does not open.
 func (h *Hosted) NoteListeners(env *Env, o keydir.ServerOptions) {
 	for _, s := range h.spaces {
-		for _, lack := range lackedListeners(s.contract, s.Space, o.WebSocket != "", o.MQTT != "", o.LeafNodes != "") {
+		for _, lack := range LackedListeners(s.contract, s.Space, o.WebSocket != "", o.MQTT != "", o.LeafNodes != "") {
 			fmt.Fprintln(env.Notes, "cotalctl: note: "+lack)
 		}
 	}
 }
 
-// lackedListeners describes the listeners that a contract needs beyond those that are open.
-func lackedListeners(c *contract.Contract, space string, webSocket, mqtt, leaf bool) (lacks []string) {
+// LackedListeners describes the listeners that a contract needs beyond those that are open.
+func LackedListeners(c *contract.Contract, space string, webSocket, mqtt, leaf bool) (lacks []string) {
 	for _, p := range sorted.Values(c.Profiles) {
 		note := func(needed, open bool, kind, flag string) {
 			if needed && !open {

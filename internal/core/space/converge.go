@@ -9,52 +9,53 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// held returns the distinct JWTs that the servers have for an account. See [accounts.Writer.Held].
-func (v *servers) held(account string) ([]string, error) {
-	link := v.linkAll
+// Held returns the distinct JWTs that the servers have for an account. See [accounts.Writer.Held].
+func (v *Servers) Held(account string) ([]string, error) {
+	link := v.LinkAll
 	if v.urgent { // the other brokers must not hold it up
 		link = v.link
 	}
 	if err := link(); err != nil {
 		return nil, err
 	}
-	return v.writer.Held(v.env.Context, account)
+	return v.writer.Held(v.Env.Context, account)
 }
 
-// converge returns once every server that answers enforces all accounts of the space. It fails if the directory is out of date.
-func (v *servers) converge() error {
-	if err := target.InTurn(v.linkAll, v.enforce); err != nil {
+// Converge returns once every server that answers enforces all accounts of the space. It fails if the directory is out of date.
+func (v *Servers) Converge() error {
+	if err := target.InTurn(v.LinkAll, v.Enforce); err != nil {
 		return err
 	}
-	return v.proof.Outdated
+	return v.Proof.Outdated
 }
 
-// enforce brings the accounts into force on the servers that are linked.
-func (v *servers) enforce() (err error) {
-	if v.proof, err = v.writer.Converge(v.env.Context); err != nil {
-		return v.withRemedy(err)
+// Enforce brings the accounts into force on the servers that are linked.
+func (v *Servers) Enforce() (err error) {
+	if v.Proof, err = v.writer.Converge(v.Env.Context); err != nil {
+		return v.WithRemedy(err)
 	}
-	v.proof.Lost = cmp.Or(v.proof.Lost, v.refreshCopies())
+	v.Proof.Lost = cmp.Or(v.Proof.Lost, v.refreshCopies())
 	return nil
 }
 
 // convergeSystem is converge for the system account alone.
-func (v *servers) convergeSystem() (err error) {
-	if err = v.linkAll(); err == nil {
-		v.proof, err = v.writer.ConvergeSystem(v.env.Context)
+func (v *Servers) convergeSystem() (err error) {
+	if err = v.LinkAll(); err == nil {
+		v.Proof, err = v.writer.ConvergeSystem(v.Env.Context)
 	}
-	return v.withRemedy(err)
+	return v.WithRemedy(err)
 }
 
-// withRemedy adds a hint to the error of servers that take no push.
-func (v *servers) withRemedy(err error) error {
-	preload := fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Arg(v.req.Dir))
+// WithRemedy adds a hint to the error of servers that take no push.
+func (v *Servers) WithRemedy(err error) error {
+	preload := fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Arg(v.Req.Dir))
 	switch {
-	case errors.Is(err, accounts.ErrUntrusted) && v.dir.Guest():
+	case errors.Is(err, accounts.ErrUntrusted) && v.Dir.Guest():
 		return exit.Refused(err, "nothing was pushed; give the directory a key that they trust, which also pushes its revocations: "+
-			"cotalctl provision space "+v.space+" --operator "+show.Arg(v.dir.OperatorName())+", or --operator-key FILE with --creds FILE")
+			"cotalctl provision space "+v.Space+" --operator "+show.Arg(v.Dir.OperatorName())+", or --operator-key FILE with --creds FILE")
 	case errors.Is(err, accounts.ErrUntrusted):
 		return exit.Failed(err, "nothing was pushed; after rotate operator, use the directory that ran it, "+
 			"restart the servers on the output of its cotalctl broker config, and run this again")
@@ -69,32 +70,40 @@ func (v *servers) withRemedy(err error) error {
 	return err
 }
 
-// syncAccounts writes the space's accounts and server.conf, and brings the accounts into force.
-func (u *accountUpdate) syncAccounts() error {
-	return target.InTurn(u.ensureAccounts, u.writeConfig, u.servers.converge, u.servers.checkAdmitted)
+// SyncAccounts writes the space's accounts and server.conf, and brings the accounts into force.
+func (u *AccountUpdate) SyncAccounts() error {
+	return target.InTurn(u.EnsureAccounts, u.WriteConfig, u.Servers.Converge, u.Servers.CheckAdmitted)
 }
 
-// writeConfig updates server.conf. It only raises limits, so it need not load the other spaces' contracts. That would be slow with many
+// WriteConfig updates server.conf. It only raises limits, so it need not load the other spaces' contracts. That would be slow with many
 // spaces, and would fail if a contract has moved.
-func (s *Space) writeConfig() error {
-	if err := s.copyOf().record(); err != nil {
+func (s *Space) WriteConfig() error {
+	if err := s.copyOf().Rewrite(); err != nil {
 		return err
 	}
-	return s.update(func(accounts.Record) error {
-		o := s.dir.ConfigOptions()
-		if s.contract != nil {
-			o = larger(o, serverOptions(s.contract))
+	return s.Update(func(accounts.Record) error {
+		o := s.Dir.ConfigOptions()
+		if s.Contract != nil {
+			o = larger(o, serverOptions(s.Contract))
 		}
-		_, _, err := s.dir.WriteServerConfig(o)
+		_, _, err := s.Dir.WriteServerConfig(o)
 		return err
 	})
 }
 
-// configured reports whether server.conf has what this space needs.
-func (s *Space) configured() (bool, error) {
-	had := s.dir.ConfigOptions()
-	if s.copyOf() != nil || larger(had, serverOptions(s.contract)) != had {
+// Configured reports whether server.conf has what this space needs.
+func (s *Space) Configured() (bool, error) {
+	had := s.Dir.ConfigOptions()
+	if s.copyOf() != nil || larger(had, serverOptions(s.Contract)) != had {
 		return false, nil
 	}
-	return s.dir.ConfigHolds(s.name)
+	return s.Dir.ConfigHolds(s.Name)
+}
+
+func (s *Space) copyOf() *record.Copy {
+	c := record.CopyOf(s.Dir)
+	if c != nil && s.Request.Contract != "" {
+		c.Skip = s.Name
+	}
+	return c
 }

@@ -12,8 +12,8 @@ import (
 
 // share adds an account's exports and imports from the contract's cross-account rows. Exports are private, so an import needs the
 // exporter's activation token. An import from an account that does not exist yet is left for the next pass.
-func (u *accountUpdate) share(account string, claims *jwt.AccountClaims) error {
-	for _, x := range u.partsOf(account).passages {
+func (u *AccountUpdate) share(account string, claims *jwt.AccountClaims) error {
+	for _, x := range u.PartsOf(account).passages {
 		if account == x.From {
 			addExport(claims, x)
 		}
@@ -27,18 +27,18 @@ func (u *accountUpdate) share(account string, claims *jwt.AccountClaims) error {
 }
 
 // renewImports adds the imports that an account has from the space's other accounts, with tokens from their current signing keys.
-func (u *accountUpdate) renewImports(account string, claims *jwt.AccountClaims) error {
+func (u *AccountUpdate) renewImports(account string, claims *jwt.AccountClaims) error {
 	if u.names == nil {
 		u.names = map[string]string{}
-		for _, name := range u.topology.Accounts {
-			acc, err := u.account(name)
+		for _, name := range u.Topology.Accounts {
+			acc, err := u.Account(name)
 			if err != nil {
 				return err
 			}
 			u.names[acc.Public] = name
 		}
 	}
-	had, err := u.account(account)
+	had, err := u.Account(account)
 	if err != nil {
 		return err
 	}
@@ -61,18 +61,18 @@ func addExport(claims *jwt.AccountClaims, x jwtplan.Passage) {
 }
 
 func (s *Space) addImport(claims *jwt.AccountClaims, x jwtplan.Passage) error {
-	if s.dir == nil || claims.Subject == "" {
+	if s.Dir == nil || claims.Subject == "" {
 		return nil
 	}
-	id := keydir.AccountID(s.topology.Accounts, x.From)
-	exporter, err := s.dir.Account(s.name, id)
+	id := keydir.AccountID(s.Topology.Accounts, x.From)
+	exporter, err := s.Dir.Account(s.Name, id)
 	if errors.Is(err, keydir.ErrNotFound) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	token, err := s.dir.Activation(s.name, id, claims.Subject, x.Subject, x.Kind, s.env.Now())
+	token, err := s.Dir.Activation(s.Name, id, claims.Subject, x.Subject, x.Kind, s.Env.Now())
 	if err != nil {
 		return err
 	}

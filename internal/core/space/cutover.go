@@ -15,31 +15,29 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
-// Is reports whether the space uses the named contract.
-func (r Record) Is(name string) bool { return r.named() == name }
-
 // cutAt checks a change of contract, and returns the time of the space's cutover in Unix seconds, or 0.
-func (s *Space) cutAt(old Record) (int64, error) {
-	from, cut := s.req.CutFrom, s.contract.Cutover
+func (s *Space) cutAt(old record.Record) (int64, error) {
+	from, cut := s.Request.CutFrom, s.Contract.Cutover
 	switch {
 	case from == "":
 		return old.CutAt, s.sameContract(old)
 	case cut == nil || cut.From != from:
-		return 0, exit.Refused(fmt.Errorf("contract %s declares no cutover from %s", s.contract.Name, from),
+		return 0, exit.Refused(fmt.Errorf("contract %s declares no cutover from %s", s.Contract.Name, from),
 			"name the new contract with --contract")
 	case old.CutAt != 0 && !old.Is(from): // the cutover was already made
 		return old.CutAt, s.sameContract(old)
 	case !old.Is(from):
-		return 0, exit.Refused(fmt.Errorf("there is no space %s of contract %s", s.name, from), "check the name, or leave --cut-from out")
+		return 0, exit.Refused(fmt.Errorf("there is no space %s of contract %s", s.Name, from), "check the name, or leave --cut-from out")
 	case len(old.Scoped) > 0:
-		return 0, exit.Refused(fmt.Errorf("scoped key %s of space %s has the permissions of %s", old.Scoped[0].Name, s.name, from),
+		return 0, exit.Refused(fmt.Errorf("scoped key %s of space %s has the permissions of %s", old.Scoped[0].Name, s.Name, from),
 			"remove it first with cotalctl deprovision scoped, which disconnects its users")
 	}
-	return s.env.Now().Unix(), nil
+	return s.Env.Now().Unix(), nil
 }
 
 // InTheWay is the reason given for refusing a cutover while an old durable exists.
@@ -47,10 +45,10 @@ const InTheWay = "of the old contract: run cotalctl cutover delete first"
 
 // cutRefusals returns a refusal for each old durable that blocks an in-place cutover.
 func (p *spacePlanner) cutRefusals() ([]provision.Action, error) {
-	if p.req.CutFrom == "" {
+	if p.Request.CutFrom == "" {
 		return nil, nil
 	}
-	actions, err := p.oldDurables(p.contract.Cutover)
+	actions, err := p.oldDurables(p.Contract.Cutover)
 	for i := range actions {
 		actions[i].Action, actions[i].Reason = provision.Refuse, InTheWay
 	}
@@ -59,21 +57,21 @@ func (p *spacePlanner) cutRefusals() ([]provision.Action, error) {
 
 // DeleteOld deletes the durables that block the switch to a new contract. Open the space with the contract that it is leaving.
 func (s *Space) DeleteOld(cut *contract.Cutover) (*Change, error) {
-	if err := s.servers.checkStreamsAreLocal(); err != nil {
+	if err := s.Servers.CheckStreamsAreLocal(); err != nil {
 		return nil, err
 	}
 	actions, err := s.oldDurables(cut)
-	plan := newPlan(s.name, actions...)
-	return s.newChange(plan, func() error { return s.applyPlan(plan) }), err
+	plan := NewPlan(s.Name, actions...)
+	return s.NewChange(plan, func() error { return s.applyPlan(plan) }), err
 }
 
 // oldDurables plans to delete the old contract's durables. It matches name and filter, because a new durable may have the same name.
 func (s *Space) oldDurables(cut *contract.Cutover) ([]provision.Action, error) {
-	old, topology, err := Choice{Contract: cut.From, Topology: s.topology.Name}.Load(Record{})
+	old, topology, err := record.Choice{Contract: cut.From, Topology: s.Topology.Name}.Load(record.Record{})
 	if err != nil {
 		return nil, err
 	}
-	declared, err := resources.Declare(old, topology, s.name, 1)
+	declared, err := resources.Declare(old, topology, s.Name, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +82,7 @@ func (s *Space) oldDurables(cut *contract.Cutover) ([]provision.Action, error) {
 			return nil, &problem.Problem{Pos: cut.Pos, What: fmt.Sprintf("consumer %q is not declared by %s", id, old.Name)}
 		}
 		stream := declared.Streams[slices.IndexFunc(declared.Streams, func(st resources.Stream) bool { return st.ID == d.Resource })]
-		configs, err := s.session.Consumers(s.env.Context, stream.Account, stream.Name)
+		configs, err := s.session.Consumers(s.Env.Context, stream.Account, stream.Name)
 		if err != nil {
 			return nil, fmt.Errorf("list the durables of %s: %w", stream.Name, err)
 		}
@@ -112,17 +110,17 @@ type Enforced struct {
 
 // Enforced asks all servers of the directory for an account's JWT. The result is empty if no server runs.
 func (s *Space) Enforced(account string) (*Enforced, error) {
-	v := &s.servers
-	if v.broker != nil {
-		return &Enforced{}, v.checkStreamsAreLocal()
+	v := &s.Servers
+	if v.Broker != nil {
+		return &Enforced{}, v.CheckStreamsAreLocal()
 	}
-	if err := target.InTurn(v.connectDoctor, v.linkAll); err != nil {
+	if err := target.InTurn(v.connectDoctor, v.LinkAll); err != nil {
 		return nil, err
 	}
-	roll := v.set.Roll()
-	e := &Enforced{Names: v.set.Names(), JWTs: map[string]string{}, Missed: roll.Call().Err(), Unasked: sorted.Keys(roll.Failed)}
-	for _, l := range v.set.Links() {
-		held, err := l.Enforced(s.env.Context, account)
+	roll := v.Set.Roll()
+	e := &Enforced{Names: v.Set.Names(), JWTs: map[string]string{}, Missed: roll.Call().Err(), Unasked: sorted.Keys(roll.Failed)}
+	for _, l := range v.Set.Links() {
+		held, err := l.Enforced(s.Env.Context, account)
 		if err != nil {
 			return nil, connect.Explained("server "+connect.Redacted(l.URL), err)
 		}
@@ -130,8 +128,8 @@ func (s *Space) Enforced(account string) (*Enforced, error) {
 		e.Silent = sorted.Set(e.Silent, slice.Map(l.Census.Absent(), func(a census.Absentee) string { return a.Name }))
 	}
 	e.Expected = len(e.Names) + len(e.Silent)
-	for url := range strings.SplitSeq(connect.Redacted(v.url), ",") {
-		if v.set != nil && !v.set.Greets(servermemory.Address(url)) {
+	for url := range strings.SplitSeq(connect.Redacted(v.Url), ",") {
+		if v.Set != nil && !v.Set.Greets(servermemory.Address(url)) {
 			e.Silent = append(e.Silent, url)
 		}
 	}

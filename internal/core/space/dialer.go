@@ -22,40 +22,47 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// dialer connects to a space's broker with the tool's own credentials.
-type dialer struct {
-	env      *Env
-	dir      *keydir.Dir
-	contract *contract.Contract
-	topology *contract.Topology
-	space    string
-	url      string
-	opts     []nats.Option
-	timeout  time.Duration
-	renews   *renewal          // of a command that has opened a space, and may have the directory's lock; else nil
+// Dialer connects to a space's broker with the tool's own credentials.
+type Dialer struct {
+	Env      *Env
+	Dir      *keydir.Dir
+	Contract *contract.Contract
+	Topology *contract.Topology
+	Space    string
+	Url      string
+	Opts     []nats.Option
+	Timeout  time.Duration
+	renews   *Renewal          // of a command that has opened a space, and may have the directory's lock; else nil
 	fitIDs   []string          // servers that passed the doctor; nil if the doctor did not run
 	reached  map[string]string // names of the servers connected to so far, by id
 }
 
+// NewDialer returns a dialer for the servers that req names. For a connection to the system account alone, s needs only its directory.
+func NewDialer(env *Env, s record.Loaded, req Request) *Dialer {
+	return &Dialer{Env: env, Dir: s.Dir, Contract: s.Contract, Topology: s.Topology, Space: s.Name, Url: req.Server, Opts: req.Options,
+		Timeout: req.Timeout}
+}
+
 // at returns a dialer for another URL, which the doctor need not have examined.
-func (d *dialer) at(url string) *dialer {
+func (d *Dialer) at(url string) *Dialer {
 	other := *d
-	other.url = url
+	other.Url = url
 	other.fitIDs = nil
 	other.reached = nil
 	return &other
 }
 
-// connect mints a one-time credential of a profile and connects with it.
-func (d *dialer) connect(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
-	p, err := FindProfile(d.contract, profile)
+// Connect mints a one-time credential of a profile and connects with it.
+func (d *Dialer) Connect(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
+	p, err := record.FindProfile(d.Contract, profile)
 	if err != nil {
 		return nil, err
 	}
-	cred, _, err := d.env.IssueIn(d.dir, d.space, account, credential.Order{Contract: d.contract, Topology: d.topology, Profile: p, Input: in})
+	cred, _, err := d.Env.IssueIn(d.Dir, d.Space, account, credential.Order{Contract: d.Contract, Topology: d.Topology, Profile: p, Input: in})
 	if err != nil {
 		return nil, err
 	}
@@ -74,13 +81,13 @@ var observer = contract.Profile{Name: "cotalctl-plan", Trust: contract.TrustSing
 	Lifetime: contract.Lifetime{Class: contract.LifetimeOneShot, Default: time.Minute}}
 
 // observe implements [provision.Space.Observe].
-func (d *dialer) observe(ctx context.Context, account string, requests ...string) (*provision.Conn, error) {
-	key, err := d.env.signingKey(d.dir, d.space, keydir.AccountID(d.topology.Accounts, account))
+func (d *Dialer) observe(ctx context.Context, account string, requests ...string) (*provision.Conn, error) {
+	key, err := d.Env.signingKey(d.Dir, d.Space, keydir.AccountID(d.Topology.Accounts, account))
 	if err != nil {
 		return nil, err
 	}
-	seed, public, errKey := d.env.Minter().NewUserKey()
-	now, errTime := d.env.Minter().IssueTime(key.account.Claims.Revocations[jwt.All])
+	seed, public, errKey := d.Env.Minter().NewUserKey()
+	now, errTime := d.Env.Minter().IssueTime(key.account.Claims.Revocations[jwt.All])
 	if err := cmp.Or(errKey, errTime); err != nil {
 		return nil, err
 	}
@@ -96,16 +103,16 @@ func (d *dialer) observe(ctx context.Context, account string, requests ...string
 	return d.login(ctx, cred)
 }
 
-func (d *dialer) login(ctx context.Context, cred *mint.Credential) (*provision.Conn, error) {
+func (d *Dialer) login(ctx context.Context, cred *mint.Credential) (*provision.Conn, error) {
 	opts, err := connect.User(cred)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := provision.Dial(ctx, d.url, append(opts, d.options()...)...)
+	conn, err := provision.Dial(ctx, d.Url, append(opts, d.Options()...)...)
 	if err != nil {
-		return nil, d.unreachable(err, cred.ConnectBytes(clientName))
+		return nil, d.Unreachable(err, cred.ConnectBytes(ClientName))
 	}
-	if err := errors.Join(d.checkExamined(conn.NATS()), connect.CheckVersion(conn.NATS().ConnectedServerVersion(), d.contract.Broker.Floor)); err != nil {
+	if err := errors.Join(d.checkExamined(conn.NATS()), connect.CheckVersion(conn.NATS().ConnectedServerVersion(), d.Contract.Broker.Floor)); err != nil {
 		conn.Close()
 		return nil, err
 	}
@@ -113,16 +120,16 @@ func (d *dialer) login(ctx context.Context, cred *mint.Credential) (*provision.C
 }
 
 // system connects with the directory's system credential for a role.
-func (d *dialer) system(role string) (*nats.Conn, error) {
-	path, err := SystemCreds(d.dir, d.contract, role)
+func (d *Dialer) system(role string) (*nats.Conn, error) {
+	path, err := SystemCreds(d.Dir, d.Contract, role)
 	if err != nil {
 		return nil, err
 	}
-	return d.systemCreds(path)
+	return d.SystemCreds(path)
 }
 
 // pusher connects with a credential that may push account JWTs: the named file, or else the directory's.
-func (d *dialer) pusher(file string) (*nats.Conn, error) {
+func (d *Dialer) pusher(file string) (*nats.Conn, error) {
 	if file != "" {
 		return d.systemFile(file)
 	}
@@ -130,8 +137,8 @@ func (d *dialer) pusher(file string) (*nats.Conn, error) {
 }
 
 // listener connects with the rescue credential, which may hear pushes unless an earlier release minted it.
-func (d *dialer) listener() (*nats.Conn, error) {
-	for _, file := range d.dir.Rescuers() {
+func (d *Dialer) listener() (*nats.Conn, error) {
+	for _, file := range d.Dir.Rescuers() {
 		if parsed, err := mint.ReadCreds(file.Data); err == nil && parsed.Claims.Sub.Allow.Contains(keydir.PushSubjects()[0]) {
 			return d.systemText(file)
 		}
@@ -139,36 +146,36 @@ func (d *dialer) listener() (*nats.Conn, error) {
 	return nil, keydir.ErrNotFound
 }
 
-func (d *dialer) systemText(file files.File) (*nats.Conn, error) {
-	opts, line, err := connect.UnexpiredText(file.Path, file.Data, d.env.Now())
+func (d *Dialer) systemText(file files.File) (*nats.Conn, error) {
+	opts, line, err := connect.UnexpiredText(file.Path, file.Data, d.Env.Now())
 	if err != nil {
 		return nil, err
 	}
-	return d.dial(line, opts...)
+	return d.Dial(line, opts...)
 }
 
 // preferAnswering makes all connections go to the server that greets first, so that a frozen one does not hold them up.
-func (d *dialer) preferAnswering() {
-	if urls := strings.Split(d.url, ","); len(urls) > 1 {
-		ctx, cancel := context.WithTimeout(d.env.Context, d.timeout/2)
+func (d *Dialer) preferAnswering() {
+	if urls := strings.Split(d.Url, ","); len(urls) > 1 {
+		ctx, cancel := context.WithTimeout(d.Env.Context, d.Timeout/2)
 		defer cancel()
-		d.url = strings.Join(connect.FirstToGreet(ctx, urls, d.opts), ",")
+		d.Url = strings.Join(connect.FirstToGreet(ctx, urls, d.Opts), ",")
 	}
 }
 
-func (d *dialer) systemFile(path string) (*nats.Conn, error) {
-	opts, line, err := connect.Unexpired(path, d.env.Now())
+func (d *Dialer) systemFile(path string) (*nats.Conn, error) {
+	opts, line, err := connect.Unexpired(path, d.Env.Now())
 	if err != nil {
 		return nil, err
 	}
-	return d.dial(line, opts...)
+	return d.Dial(line, opts...)
 }
 
-// dial connects with opts. line is the size of the CONNECT line in bytes, for the error message.
-func (d *dialer) dial(line int, opts ...nats.Option) (*nats.Conn, error) {
-	nc, err := connect.To(d.env.Context, d.url, append(opts, d.options()...)...)
+// Dial connects with opts. line is the size of the CONNECT line in bytes, for the error message.
+func (d *Dialer) Dial(line int, opts ...nats.Option) (*nats.Conn, error) {
+	nc, err := connect.To(d.Env.Context, d.Url, append(opts, d.Options()...)...)
 	if err != nil {
-		return nil, d.unreachable(err, line+len(clientName))
+		return nil, d.Unreachable(err, line+len(ClientName))
 	}
 	if err := d.checkExamined(nc); err != nil {
 		nc.Close()
@@ -179,7 +186,7 @@ func (d *dialer) dial(line int, opts ...nats.Option) (*nats.Conn, error) {
 
 // checkExamined refuses a server that the doctor has not examined. One of several URLs may lead to another broker, and a restarted server
 // may have other settings.
-func (d *dialer) checkExamined(nc *nats.Conn) error {
+func (d *Dialer) checkExamined(nc *nats.Conn) error {
 	id := nc.ConnectedServerId()
 	if d.reached == nil {
 		d.reached = map[string]string{}
@@ -193,18 +200,21 @@ func (d *dialer) checkExamined(nc *nats.Conn) error {
 		"run it again; all URLs in --server must belong to one broker")
 }
 
-// clientName is the connection name that servers see.
-const clientName = "cotalctl"
+// ClientName is the connection name that servers see.
+const ClientName = "cotalctl"
 
-// options keep the order of the URLs, because the later ones may be leaf nodes.
-func (d *dialer) options() []nats.Option {
-	return append([]nats.Option{nats.Timeout(d.timeout), nats.NoReconnect(), nats.DontRandomize(), nats.Name(clientName), connect.Quiet()}, d.opts...)
+// Options keep the order of the URLs, because the later ones may be leaf nodes.
+func (d *Dialer) Options() []nats.Option {
+	return append([]nats.Option{nats.Timeout(d.Timeout), nats.NoReconnect(), nats.DontRandomize(), nats.Name(ClientName), connect.Quiet()}, d.Opts...)
 }
 
-func (d *dialer) unreachable(err error, line int) error {
+func (d *Dialer) Unreachable(err error, line int) error {
 	margin := 0
-	if d.contract != nil { // a renewal has none
-		margin = d.contract.Broker.Margin
+	if d.Contract != nil { // a renewal has none
+		margin = d.Contract.Broker.Margin
 	}
-	return connect.NotConnected("server "+connect.Redacted(d.url), err, line, margin)
+	return connect.NotConnected("server "+connect.Redacted(d.Url), err, line, margin)
 }
+
+// SelfRenewing ends the name of a connection whose process mints its own credential. A key rotation does not wait for those.
+const SelfRenewing = " (self-renewing)"

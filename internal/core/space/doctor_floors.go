@@ -5,6 +5,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // FloorsFor is [doctor.FloorsOf], with room for the largest credential among the directory's files.
@@ -13,7 +14,7 @@ func FloorsFor(dir string, ct *contract.Contract, t *contract.Topology) (doctor.
 	if err != nil {
 		return doctor.Floors{}, err
 	}
-	held, err := largestHeld(dir)
+	held, err := record.LargestHeld(dir)
 	floors.ControlLine = max(floors.ControlLine, held+ct.Broker.Margin)
 	return floors, err
 }
@@ -27,7 +28,7 @@ const (
 // gateChecksOf returns the ids of the doctor's checks that must pass before a command changes a space with this contract.
 func gateChecksOf(ct *contract.Contract) []string {
 	if contract.Syncs(ct) {
-		return gateChecks
+		return GateChecks
 	}
-	return slices.DeleteFunc(slices.Clone(gateChecks), func(id string) bool { return id == syncCheck })
+	return slices.DeleteFunc(slices.Clone(GateChecks), func(id string) bool { return id == syncCheck })
 }

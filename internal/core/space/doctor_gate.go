@@ -23,6 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // FitRequest makes a command run the doctor before it writes anything.
@@ -32,13 +33,11 @@ type FitRequest struct {
 	Cluster    map[string]int // servers of further clusters, by name
 	SkipDoctor string         // the user's reason for skipping the doctor
 	Wait       time.Duration  // timeout of the doctor; 0 means its default
-
-	stores map[string]string // the keys of the accounts whose stores must be healthy, by name; nil if none must
 }
 
 // Fitness is the result of the doctor's run before a write, or of skipping it. A nil *Fitness means that there was no server to check.
 type Fitness struct {
-	dialer *dialer
+	dialer *Dialer
 	floors doctor.Floors
 	survey *survey // nil if the doctor was skipped
 	entry  keydir.LogEntry
@@ -46,20 +45,21 @@ type Fitness struct {
 	servers []doctor.ReportServer // the servers that passed; empty if the doctor was skipped
 }
 
-// gateChecks must all pass: they verify that every server answered and meets the contract's needs. The doctor's other findings are only
+// GateChecks must all pass: they verify that every server answered and meets the contract's needs. The doctor's other findings are only
 // warnings.
-var gateChecks = []string{"D001", "D002", "D003", "D004", payloadCheck, "D006", syncCheck}
+var GateChecks = []string{"D001", "D002", "D003", "D004", payloadCheck, "D006", syncCheck}
 
 // storeChecks must not fail before a new user is minted. They look only at the space's own accounts.
 var storeChecks = []string{"D032", "D060"}
 
-// fit runs the doctor, once per batch, and fails unless every server passes the required checks. It writes nothing.
-func (d *dialer) fit(r FitRequest) (*Fitness, error) {
-	b := d.env.batch
-	ask := func() (*Fitness, error) { return d.askDoctor(r) }
+// Fit runs the doctor, once per batch, and fails unless every server passes the required checks. It writes nothing. stores has the
+// keys of the accounts whose streams must be healthy too, by name, and may be nil.
+func (d *Dialer) Fit(r FitRequest, stores map[string]string) (*Fitness, error) {
+	b := d.Env.batch
+	ask := func() (*Fitness, error) { return d.AskDoctor(r, stores) }
 	if b != nil {
 		ask = func() (*Fitness, error) {
-			return b.fitness.get([3]any{d.contract, d.topology, r.stores != nil}, func() (*Fitness, error) { return d.askDoctor(r) })
+			return b.fitness.Get([3]any{d.Contract, d.Topology, stores != nil}, func() (*Fitness, error) { return d.AskDoctor(r, stores) })
 		}
 	}
 	found, err := ask()
@@ -72,7 +72,7 @@ func (d *dialer) fit(r FitRequest) (*Fitness, error) {
 		return &f, nil
 	}
 	d.fitIDs = serverIDs(f.servers)
-	return &f, f.refuseUnhealthy(r.stores)
+	return &f, f.refuseUnhealthy(stores)
 }
 
 // refuseUnhealthy fails if a server reports a fault of the accounts' streams, or one of those has no leader.
@@ -84,49 +84,49 @@ func (f *Fitness) refuseUnhealthy(stores map[string]string) error {
 	if len(report.Checks) == 0 {
 		return nil
 	}
-	if err := f.dialer.env.quote(report, ""); err != nil {
+	if err := f.dialer.Env.quote(report, ""); err != nil {
 		return err
 	}
-	return exit.Refused(fmt.Errorf("the stores of space %s are not healthy, and nothing was written", f.dialer.space),
+	return exit.Refused(fmt.Errorf("the stores of space %s are not healthy, and nothing was written", f.dialer.Space),
 		"fix that, or skip the checks with --skip-doctor REASON, which is logged; a renewal with --key is not stopped")
 }
 
-func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
-	f := &Fitness{dialer: d, entry: keydir.LogEntry{Command: r.Command, Server: loggedURLs(d.url)}}
+func (d *Dialer) AskDoctor(r FitRequest, stores map[string]string) (*Fitness, error) {
+	f := &Fitness{dialer: d, entry: keydir.LogEntry{Command: r.Command, Server: LoggedURLs(d.Url)}}
 	if r.SkipDoctor != "" {
-		f.entry.Event, f.entry.Reason, f.entry.Skipped = keydir.LogSkipDoctor, strings.TrimSpace(r.SkipDoctor), gateChecksOf(d.contract)
-		fmt.Fprintf(d.env.Notes, "cotalctl: warning: the servers were not checked: --skip-doctor %q\n", f.entry.Reason)
+		f.entry.Event, f.entry.Reason, f.entry.Skipped = keydir.LogSkipDoctor, strings.TrimSpace(r.SkipDoctor), gateChecksOf(d.Contract)
+		fmt.Fprintf(d.Env.Notes, "cotalctl: warning: the servers were not checked: --skip-doctor %q\n", f.entry.Reason)
 		return f, nil
 	}
 	var err error
-	if f.floors, err = FloorsFor(d.dir.Path(), d.contract, d.topology); err != nil {
+	if f.floors, err = FloorsFor(d.Dir.Path(), d.Contract, d.Topology); err != nil {
 		return nil, err
 	}
 	var health *doctor.HealthOptions
-	if r.stores != nil {
-		RenewDoctor(d.env, Request{Dir: d.dir.Path(), Server: d.url, Options: d.opts, Timeout: d.timeout}, d.contract)
+	if stores != nil {
+		RenewDoctor(d.Env, Request{Dir: d.Dir.Path(), Server: d.Url, Options: d.Opts, Timeout: d.Timeout}, d.Contract)
 		health = &doctor.HealthOptions{}
-		if d.env.batch == nil { // a batch asks once, for all its spaces
-			health.Accounts = sorted.Values(r.stores)
+		if d.Env.batch == nil { // a batch asks once, for all its spaces
+			health.Accounts = sorted.Values(stores)
 		}
 	}
-	nc, err := d.doctor("; or skip the checks with --skip-doctor REASON")
+	nc, err := d.Doctor("; or skip the checks with --skip-doctor REASON")
 	if err != nil {
 		return nil, err
 	}
 	defer nc.Close()
-	if err := connect.CheckVersion(nc.ConnectedServerVersion(), d.contract.Broker.Floor); err != nil {
+	if err := connect.CheckVersion(nc.ConnectedServerVersion(), d.Contract.Broker.Floor); err != nil {
 		return nil, err
 	}
-	if f.survey, err = consult(d.env, nc, doctor.Options{Timeout: r.Wait, Servers: r.Servers, Clusters: r.Cluster, Health: health}); err != nil {
+	if f.survey, err = Consult(d.Env, nc, doctor.Options{Timeout: r.Wait, Servers: r.Servers, Clusters: r.Cluster, Health: health}); err != nil {
 		return nil, err
 	}
-	report := f.survey.judge(f.floors)
+	report := f.survey.Judge(f.floors)
 	f.passed(report)
 	if err := clocksAgree(report); err != nil {
 		return nil, err
 	}
-	if err := d.env.refuseUnfit(d.withoutNeededListeners(report)); err != nil {
+	if err := d.Env.refuseUnfit(d.withoutNeededListeners(report)); err != nil {
 		return nil, err
 	}
 	f.servers, d.fitIDs = report.Servers, serverIDs(report.Servers)
@@ -136,66 +136,34 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	return f, nil
 }
 
-// Fit runs the doctor's checks before minting. unfit names the checks that a server fails. unsure says why a server could not be checked.
-func (r *Resident) Fit(ctx context.Context, req FitRequest) (unfit, unsure error) {
-	if req.SkipDoctor != "" {
-		skipped, _ := r.dialer(ctx).askDoctor(req) // a skip cannot fail
-		return nil, skipped.record()
-	}
-	floors, err := FloorsFor(r.Dir.Path(), r.Contract, r.Topology)
-	if err != nil {
-		return nil, err
-	}
-	nc, err := r.dialer(ctx).doctor("")
-	if err != nil {
-		return nil, err
-	}
-	defer nc.Close()
-	answers, err := consult(r.within(ctx), nc, doctor.Options{Timeout: req.Wait, Servers: req.Servers, Clusters: req.Cluster})
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range answers.judge(floors).Checks {
-		found := fmt.Errorf("%s %s on %s: %s (expected: %s)", c.ID, c.Title, *cmp.Or(c.Server, new("the cluster")), c.Got, c.Want)
-		switch {
-		case c.Status == doctor.Pass || !slices.Contains(gateChecks, c.ID):
-		case c.Status == doctor.Fail && c.ID != gateChecks[0]:
-			unfit = cmp.Or(unfit, found)
-		default:
-			unsure = cmp.Or(unsure, found)
-		}
-	}
-	return unfit, unsure
-}
-
-// checkFitness runs the doctor on the space's broker. An embedded broker is skipped, because it takes its settings from the directory. A
+// CheckFitness runs the doctor on the space's broker. An embedded broker is skipped, because it takes its settings from the directory. A
 // broker that was already running is checked, because its configuration may be old or edited.
-func (s *Space) checkFitness() (err error) {
-	r := s.req.Fit
+func (s *Space) CheckFitness() (err error) {
+	r := s.Request.Fit
 	switch {
 	case r == nil:
 		return nil
-	case s.servers.broker != nil && (r.Servers > 1 || len(r.Cluster) > 0):
-		return exit.Usage(fmt.Errorf("--servers and --cluster need running servers, but no server runs on %s", show.Path(s.req.Dir)),
+	case s.Servers.Broker != nil && (r.Servers > 1 || len(r.Cluster) > 0):
+		return exit.Usage(fmt.Errorf("--servers and --cluster need running servers, but no server runs on %s", show.Path(s.Request.Dir)),
 			"name a server with --server URL")
-	case s.servers.broker != nil && s.info.Replicas > 1 && !s.servers.applying: // the broker would reject the first stream, or duplicate the cluster's space
+	case s.Servers.Broker != nil && s.Info.Replicas > 1 && !s.Servers.applying: // the broker would reject the first stream, or duplicate the cluster's space
 		return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s and the embedded broker is a single server",
-			s.name, s.info.Replicas, show.Path(s.req.Dir)), "name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
-	case s.servers.broker != nil:
+			s.Name, s.Info.Replicas, show.Path(s.Request.Dir)), "name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
+	case s.Servers.Broker != nil:
 		return nil
-	case s.req.Server == "" && r.SkipDoctor == "" && requireRole(s.contract, contract.RoleDoctor) != nil:
+	case s.Request.Server == "" && r.SkipDoctor == "" && record.RequireRole(s.Contract, contract.RoleDoctor) != nil:
 		return nil // the directory's own broker, and the contract has no doctor role
 	}
-	s.servers.fitness, err = s.servers.fit(*r)
+	s.Servers.Fitness, err = s.Servers.Fit(*r, nil)
 	return err
 }
 
-// begin logs the doctor's result before the first change of a plan.
-func (s *Space) begin(plan *provision.Plan) error {
+// Begin logs the doctor's result before the first change of a plan.
+func (s *Space) Begin(plan *provision.Plan) error {
 	if plan.Pending() == 0 || s.logged {
 		return nil
 	}
-	err := s.servers.fitness.record()
+	err := s.Servers.Fitness.Record()
 	s.logged = err == nil
 	return err
 }
@@ -203,15 +171,15 @@ func (s *Space) begin(plan *provision.Plan) error {
 // survey is what the servers have answered.
 type survey struct {
 	// The snapshot stays in functions, so that packages that import this one do not compile its generic types.
-	judge  func(doctor.Floors) *doctor.Report           // checks the answers against minimum requirements, without their health
+	Judge  func(doctor.Floors) *doctor.Report           // checks the answers against minimum requirements, without their health
 	faults func(keys map[string]string) []doctor.Result // the failed storeChecks of the accounts, which are given by name
 
 	capacities []provision.Capacity
 }
 
 func newSurvey(snapshot *doctor.Snapshot, expect doctor.Expect) *survey {
-	s := &survey{capacities: capacitiesOf(snapshot)}
-	s.judge = func(f doctor.Floors) *doctor.Report {
+	s := &survey{capacities: CapacitiesOf(snapshot)}
+	s.Judge = func(f doctor.Floors) *doctor.Report {
 		settings := *snapshot
 		settings.Health = nil
 		return doctor.Judge(&settings, f, expect)
@@ -228,14 +196,14 @@ func newSurvey(snapshot *doctor.Snapshot, expect doctor.Expect) *survey {
 	return s
 }
 
-// consult queries the servers. It waits while they cannot be counted because the cluster is settling.
-func consult(env *Env, nc *nats.Conn, o doctor.Options) (*survey, error) {
+// Consult queries the servers. It waits while they cannot be counted because the cluster is settling.
+func Consult(env *Env, nc *nats.Conn, o doctor.Options) (*survey, error) {
 	o.Timeout, o.Now = cmp.Or(o.Timeout, doctor.DefaultTimeout), env.Now
 	expect := doctor.Expect{Servers: o.Servers, Clusters: o.Clusters}
 	round := func(o doctor.Options) (*doctor.Snapshot, error) {
 		ctx, cancel := context.WithTimeout(env.Context, 2*o.Timeout)
 		defer cancel()
-		return gather(ctx, nc, o)
+		return Gather(ctx, nc, o)
 	}
 	counted := func(s *doctor.Snapshot) bool {
 		electing := len(cmp.Or(o.Health, &doctor.HealthOptions{}).Accounts) > 0 && s.Health.Settling() // other accounts are not waited for
@@ -248,14 +216,14 @@ func consult(env *Env, nc *nats.Conn, o doctor.Options) (*survey, error) {
 	return newSurvey(snapshot, expect), nil
 }
 
-// doctor connects with the directory's doctor credential. The text in otherwise is appended to the hint of any error.
-func (d *dialer) doctor(otherwise string) (*nats.Conn, error) {
-	remedy := "replace the system credentials: cotalctl rotate system --dir " + show.Arg(d.dir.Path()) + otherwise
-	if d.contract.Roles[contract.RoleDoctor] == "" {
+// Doctor connects with the directory's doctor credential. The text in otherwise is appended to the hint of any error.
+func (d *Dialer) Doctor(otherwise string) (*nats.Conn, error) {
+	remedy := "replace the system credentials: cotalctl rotate system --dir " + show.Arg(d.Dir.Path()) + otherwise
+	if d.Contract.Roles[contract.RoleDoctor] == "" {
 		return nil, exit.Failed(fmt.Errorf("contract %s has no profile with the role %s, so the servers cannot be checked",
-			d.contract.Name, contract.RoleDoctor), "name one under roles: in its contract.yaml"+otherwise)
+			d.Contract.Name, contract.RoleDoctor), "name one under roles: in its contract.yaml"+otherwise)
 	}
-	path, err := SystemCreds(d.dir, d.contract, contract.RoleDoctor)
+	path, err := SystemCreds(d.Dir, d.Contract, contract.RoleDoctor)
 	if errors.Is(err, keydir.ErrNotFound) {
 		return nil, exit.Failed(fmt.Errorf("there is no credential to check the servers with: %w", err), remedy)
 	}
@@ -265,7 +233,7 @@ func (d *dialer) doctor(otherwise string) (*nats.Conn, error) {
 	if _, err := credential.Credential(path); err != nil {
 		return nil, exit.Failed(err, remedy)
 	}
-	return d.systemCreds(path)
+	return d.SystemCreds(path)
 }
 
 // refuseUnfit prints the checks that did not pass, and returns an error if any of them is in gateChecks.
@@ -274,14 +242,14 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 	gate.Checks, rest.Checks = []doctor.Result{}, []doctor.Result{}
 	for _, c := range report.Checks {
 		switch {
-		case slices.Contains(gateChecks, c.ID):
+		case slices.Contains(GateChecks, c.ID):
 			gate.Checks = append(gate.Checks, c)
 		case c.Status == doctor.Fail:
 			rest.Checks = append(rest.Checks, c)
 		}
 	}
 	code, all := gate.ExitCode(), len(gate.Checks)
-	if code == exit.CodeClean && !slices.ContainsFunc(gate.Checks, func(c doctor.Result) bool { return c.ID == gateChecks[0] }) {
+	if code == exit.CodeClean && !slices.ContainsFunc(gate.Checks, func(c doctor.Result) bool { return c.ID == GateChecks[0] }) {
 		return exit.Failed(errors.New("cannot tell whether the servers meet the requirements: no check counted them"), "")
 	}
 	gate.Checks = slices.DeleteFunc(gate.Checks, func(c doctor.Result) bool { return c.Status == doctor.Pass })
@@ -336,7 +304,7 @@ func (f *Fitness) passed(report *doctor.Report) {
 	f.entry.Versions = f.entry.Versions[:min(maxLoggedVersions, len(f.entry.Versions))]
 }
 
-func loggedURLs(urls string) string {
+func LoggedURLs(urls string) string {
 	return truncate(problem.Redact(connect.Redacted(urls)), maxLoggedURLs)
 }
 
@@ -348,30 +316,30 @@ func truncate(s string, most int) string {
 	return strings.ToValidUTF8(s, "")
 }
 
-// checkConnectSize checks the servers again if cred is larger than the doctor's run assumed, and fails if a server would reject it.
-func (f *Fitness) checkConnectSize(cred *mint.Credential) error {
+// CheckConnectSize checks the servers again if cred is larger than the doctor's run assumed, and fails if a server would reject it.
+func (f *Fitness) CheckConnectSize(cred *mint.Credential) error {
 	if f == nil || f.survey == nil {
 		return nil
 	}
-	line := cred.ConnectBytes("") + f.dialer.contract.Broker.Margin
+	line := cred.ConnectBytes("") + f.dialer.Contract.Broker.Margin
 	if line <= f.floors.ControlLine {
 		return nil
 	}
 	f.floors.ControlLine = line
-	report := f.survey.judge(f.floors)
+	report := f.survey.Judge(f.floors)
 	f.passed(report)
-	return f.dialer.env.refuseUnfit(f.dialer.withoutNeededListeners(report))
+	return f.dialer.Env.refuseUnfit(f.dialer.withoutNeededListeners(report))
 }
 
-// record writes the log entry. Call it before the change, so that no change goes unlogged.
-func (f *Fitness) record() error {
+// Record writes the log entry. Call it before the change, so that no change goes unlogged.
+func (f *Fitness) Record() error {
 	if f == nil {
 		return nil
 	}
-	return f.dialer.dir.AppendLog(f.dialer.space, f.dialer.env.Now(), f.entries("")...)
+	return f.dialer.Dir.AppendLog(f.dialer.Space, f.dialer.Env.Now(), f.Entries("")...)
 }
 
-func (f *Fitness) entries(user string) []keydir.LogEntry {
+func (f *Fitness) Entries(user string) []keydir.LogEntry {
 	if f == nil {
 		return nil
 	}
@@ -379,27 +347,19 @@ func (f *Fitness) entries(user string) []keydir.LogEntry {
 	return []keydir.LogEntry{f.entry}
 }
 
-// StatedServers returns the number of servers that the user stated, or 0.
-func (r Request) StatedServers() int {
-	if r.Fit == nil {
-		return 0
-	}
-	return r.Fit.Servers
-}
-
 // withoutNeededListeners drops the results about listeners that the contract needs. This run of the doctor inspects no accounts, so those
 // results could only warn that the listeners are open.
-func (d *dialer) withoutNeededListeners(report *doctor.Report) *doctor.Report {
+func (d *Dialer) withoutNeededListeners(report *doctor.Report) *doctor.Report {
 	const leafCheck, mqttCheck = "D012", "D013"
-	l, out := LoginsOf(d.contract, d.topology, ""), *report
+	l, out := LoginsOf(d.Contract, d.Topology, ""), *report
 	out.Checks = slices.DeleteFunc(slices.Clone(out.Checks), func(r doctor.Result) bool {
 		return l.Leaf && r.ID == leafCheck || l.MQTT && r.ID == mqttCheck
 	})
 	return &out
 }
 
-// gather is [doctor.Gather] with nc's proxy and TLS settings, which it needs to dial the other addresses of --server.
-func gather(ctx context.Context, nc *nats.Conn, o doctor.Options) (*doctor.Snapshot, error) {
+// Gather is [doctor.Gather] with nc's proxy and TLS settings, which it needs to dial the other addresses of --server.
+func Gather(ctx context.Context, nc *nats.Conn, o doctor.Options) (*doctor.Snapshot, error) {
 	way, err := connect.Way(nc)
 	if err != nil {
 		return nil, err

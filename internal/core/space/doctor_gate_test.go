@@ -23,7 +23,7 @@ func TestGateJudges(t *testing.T) {
 	for _, c := range doctor.Checks() {
 		known[c.ID] = true
 	}
-	for _, id := range gateChecks {
+	for _, id := range GateChecks {
 		if !known[id] {
 			t.Errorf("%s is no check of the doctor", id)
 		}
@@ -70,11 +70,11 @@ func TestLoggedURLs(t *testing.T) {
 		"nats://u:p@ss@a":                     "nats://a",
 		"ws://a/eyJhbGciOiJub25lIn0.e30.x":    "ws://a/[key material]",
 	} {
-		if got := loggedURLs(in); got != want {
+		if got := LoggedURLs(in); got != want {
 			t.Errorf("%s: got %s, want %s", in, got, want)
 		}
 	}
-	if got := loggedURLs(strings.Repeat("nats://ü:4222,", 500)); len(got) > maxLoggedURLs {
+	if got := LoggedURLs(strings.Repeat("nats://ü:4222,", 500)); len(got) > maxLoggedURLs {
 		t.Errorf("got %d bytes, want at most %d", len(got), maxLoggedURLs)
 	}
 }
@@ -94,7 +94,7 @@ func TestOnlyLookedAt(t *testing.T) {
 		{"another", []string{"other"}, exit.CodeFailed},
 		{"none was fit", []string{}, exit.CodeFailed},
 	} {
-		err := (&dialer{fitIDs: tt.fit}).checkExamined(nc)
+		err := (&Dialer{fitIDs: tt.fit}).checkExamined(nc)
 		if code := exit.CodeClean; err != nil {
 			code = codeOf(t, err)
 			if code != tt.code {
@@ -121,7 +121,7 @@ func TestGatherTrustsTheConnectionsCA(t *testing.T) {
 	nc := natstest.Must(natstest.Dial(urls, s.System.User(t, jwt.Permissions{}).Option(), nats.RootCAs(cert),
 		nats.DontRandomize(), nats.Timeout(time.Minute)))(t)
 	defer nc.Close()
-	named := natstest.Must(gather(t.Context(), nc, doctor.Options{Timeout: time.Minute}))(t).Named
+	named := natstest.Must(Gather(t.Context(), nc, doctor.Options{Timeout: time.Minute}))(t).Named
 	if len(named) != 2 || named[0].Error+named[1].Error != "" {
 		t.Errorf("got %+v, want two addresses without an error", named)
 	}

@@ -28,7 +28,7 @@ func CheckStorage(ctx context.Context, nc *nats.Conn, c *contract.Contract) erro
 	if floors == (doctor.Floors{}) {
 		return nil
 	}
-	snapshot, err := gather(ctx, nc, doctor.Options{Timeout: min(nc.Opts.Timeout, storageWait)})
+	snapshot, err := Gather(ctx, nc, doctor.Options{Timeout: min(nc.Opts.Timeout, storageWait)})
 	if err != nil {
 		return connect.Explained("ask the servers for their settings", err)
 	}
@@ -56,14 +56,4 @@ func judgeStorage(results []doctor.Result, floors doctor.Floors, contractName st
 		return exit.Failed(errors.New("no server with JetStream reported its settings"), "cotalctl doctor says why")
 	}
 	return nil
-}
-
-// CheckStorage is [CheckStorage] with the doctor's credential of the directory.
-func (r *Resident) CheckStorage(ctx context.Context) error {
-	nc, err := r.dialer(ctx).doctor("")
-	if err != nil {
-		return err
-	}
-	defer nc.Close()
-	return CheckStorage(ctx, nc, r.Contract)
 }

@@ -2,12 +2,17 @@ package space
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
+	"path/filepath"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // Env holds the clock, randomness and output that the calling program provides.
@@ -26,14 +31,77 @@ type Env struct {
 	batch *Batch                // nil for a single command
 	cache *cache                // nil for a single command
 	judge *credential.Judge     // shared by all mints of one space in a batch or a Resident
-	keys  map[string]signingKey // a batch's cache, by account; nil disables it
+	keys  map[string]SigningKey // a batch's cache, by account; nil disables it
 }
 
 // UseAgent offers keys in an ssh-agent for those that the command makes. It is no field, because public packages hand out an Env.
 func UseAgent(e *Env, o keydir.Offer) { e.offer = o }
 
-func (e *Env) applied(a provision.Action) {
+// AgentOffer returns what [UseAgent] has set.
+func AgentOffer(e *Env) keydir.Offer { return e.offer }
+
+// InBatch reports whether the command is a line of a [Batch].
+func InBatch(e *Env) bool { return e.batch != nil }
+
+// ForService returns the Env of a process that mints many credentials of one space, and reports no steps.
+func ForService(e *Env) Env {
+	own := *e
+	own.Applied = nil
+	own.judge = &credential.Judge{}
+	return own
+}
+
+// JudgeOf returns the cache of the invariants' verdicts. It is nil for a single command.
+func JudgeOf(e *Env) *credential.Judge { return e.judge }
+
+// CacheSigningKeys makes a command read each account's signing key once. The command must not replace such a key.
+func CacheSigningKeys(e *Env) { e.keys = map[string]SigningKey{} }
+
+// ReportStep passes an applied step to [Env.Applied].
+func ReportStep(e *Env, a provision.Action) {
 	if e.Applied != nil {
 		e.Applied(a)
+	}
+}
+
+// WarnCopied warns if server.conf names the files of another directory. The hint names the given space, or the first one for "".
+func (e *Env) WarnCopied(d *keydir.Dir, space string) {
+	from := d.CopiedFrom()
+	if from == "" {
+		return
+	}
+	if names, err := d.Spaces(); err == nil && space == "" && len(names) > 0 {
+		space = names[0]
+	}
+	at := show.Path(d.Path())
+	fmt.Fprintf(e.Notes, "cotalctl: warning: %s names the keys and stores of another directory, %s: do not start nats-server with it until "+
+		"cotalctl provision space %s --dir %s has rewritten it\n", filepath.Join(at, "server.conf"), show.Path(from), space, show.Arg(at))
+}
+
+// EnterAlone enters the recorded host credentials of a space in its ledger while no plane runs.
+type EnterAlone func(*Env, Request) error
+
+// UsePlane sets how a mint reaches the ledger of a space whose plane is down.
+func UsePlane(e *Env, enter EnterAlone) { e.enter = enter }
+
+// EnterInLedger calls the function of [UsePlane].
+func EnterInLedger(ctx context.Context, e *Env, req Request) error {
+	if e.enter == nil {
+		return errors.New("the plane does not run here")
+	}
+	own := *e
+	own.Context = ctx
+	own.batch = nil
+	return e.enter(&own, req)
+}
+
+// WarnChanged warns if the contract's file is not the version that a command uses.
+func WarnChanged(e *Env, rec record.Record, version string) {
+	if version == "" {
+		return
+	}
+	if texts, policy := record.ContractFiles(rec.Contract); len(texts) > 0 && keydir.ContractVersion(texts, policy) != version {
+		fmt.Fprintf(e.Notes, "cotalctl: warning: %s has changed since space %s was provisioned, and the change does not count before cotalctl provision space %[2]s\n",
+			show.Path(rec.Contract), rec.Space)
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
@@ -39,12 +40,6 @@ type Operator struct {
 	Keep func(edit func(token string) (string, error)) error
 }
 
-// Under returns a request that provisions under an operator. o may be nil, for the directory's own.
-func Under(o *Operator, req Request) Request {
-	req.operator = o
-	return req
-}
-
 // joining puts a signing key of the directory into the system account of servers that run already.
 type joining struct {
 	*Space
@@ -57,23 +52,23 @@ type joining struct {
 	base     string   // the newest of them
 }
 
-// join makes the directory a guest of the operator of [Under], or gives a guest a new key if its own is no longer in force. Everything that can
+// Join makes the directory a guest of the operator of [Under], or gives a guest a new key if its own is no longer in force. Everything that can
 // refuse comes before the first change.
-func (s *Space) join() error {
-	made, err := OpenIfMade(s.req.Dir)
+func (s *Space) Join() error {
+	made, err := record.OpenIfMade(s.Request.Dir)
 	switch {
 	case err != nil:
 		return err
-	case s.req.operator == nil && (made == nil || !made.Guest() || s.req.Creds == "" || s.req.Server == ""):
-		return s.checkDirMade()
+	case s.Request.operator == nil && (made == nil || !made.Guest() || s.Request.Creds == "" || s.Request.Server == ""):
+		return s.CheckDirMade()
 	case made != nil && !made.Guest():
-		return exit.Refused(fmt.Errorf("%s has an operator of its own", show.Path(s.req.Dir)), "name a new directory with --dir")
-	case s.req.Server == "":
+		return exit.Refused(fmt.Errorf("%s has an operator of its own", show.Path(s.Request.Dir)), "name a new directory with --dir")
+	case s.Request.Server == "":
 		return exit.Usage(errors.New("an existing operator needs its servers"), "name them with --server URL")
 	}
 	j := &joining{Space: s, made: made, link: &accounts.Link{}}
 	defer j.close()
-	if err := target.InTurn(s.checkNoSystemProfile, j.connect, j.readOperator, j.readSystem, j.replaceSigner); err != nil {
+	if err := target.InTurn(s.CheckNoSystemProfile, j.connect, j.readOperator, j.readSystem, j.replaceSigner); err != nil {
 		return err
 	}
 	if made != nil && !slices.ContainsFunc(j.held, func(token string) bool { return !keydir.SignedBy(token, made.GuestKey()) }) {
@@ -83,10 +78,10 @@ func (s *Space) join() error {
 		return err
 	}
 	if signer, _ := j.host.Signer.PublicKey(); made == nil && signer == j.operator.Subject {
-		fmt.Fprintf(s.env.Notes, "cotalctl: warning: the directory gets the root key of operator %s; a signing key could be replaced\n", j.operator.Name)
+		fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the directory gets the root key of operator %s; a signing key could be replaced\n", j.operator.Name)
 	}
 	s.joined = append(s.joined, j.action())
-	if s.req.PlanOnly {
+	if s.Request.PlanOnly {
 		return nil
 	}
 	return j.addKey()
@@ -99,24 +94,13 @@ func (j *joining) close() {
 	}
 }
 
-// checkNoSystemProfile refuses a policy that needs keys of its own in a system account that is somebody else's.
-func (s *Space) checkNoSystemProfile() error {
-	for _, p := range sorted.Values(s.contract.Profiles) {
-		if hasSystemKey(s.contract, s.topology, p) {
-			return exit.Refused(fmt.Errorf("profile %s is in the system account, which belongs to the operator", p.Name),
-				"give it a policy of its own, and apply that with --nsc")
-		}
-	}
-	return nil
-}
-
 func (j *joining) connect() (err error) {
-	to := &dialer{env: j.env, contract: j.contract, url: j.req.Server, opts: j.req.Options, timeout: j.req.Timeout}
+	to := NewDialer(j.Env, j.Loaded, j.Request)
 	switch {
-	case j.req.Creds != "":
-		j.link.Pusher, err = to.systemFile(j.req.Creds)
-	case j.req.operator.Login != nil:
-		j.link.Pusher, err = to.dial(0, j.req.operator.Login...)
+	case j.Request.Creds != "":
+		j.link.Pusher, err = to.systemFile(j.Request.Creds)
+	case j.Request.operator.Login != nil:
+		j.link.Pusher, err = to.Dial(0, j.Request.operator.Login...)
 		if errors.Is(connect.Cause(err), nats.ErrAuthorization) {
 			err = exit.Refused(errors.New("the server refuses a system user of that operator; nothing was changed"),
 				"name the operator that it trusts; if this is the one, push its system account, or log in with --creds")
@@ -128,10 +112,10 @@ func (j *joining) connect() (err error) {
 		return err
 	}
 	j.link.Doctor = j.link.Pusher
-	if err := j.link.Count(j.env.Context, min(j.req.Timeout, doctor.DefaultTimeout), j.env.Now); err != nil {
+	if err := j.link.Count(j.Env.Context, min(j.Request.Timeout, doctor.DefaultTimeout), j.Env.Now); err != nil {
 		return exit.Failed(fmt.Errorf("the servers cannot be counted with this login: %w", err), "name a user of the system account with --creds FILE")
 	}
-	return connect.CheckVersion(j.link.Pusher.ConnectedServerVersion(), j.contract.Broker.Floor)
+	return connect.CheckVersion(j.link.Pusher.ConnectedServerVersion(), j.Contract.Broker.Floor)
 }
 
 // readOperator takes the operator from the server, because only that says which keys it trusts.
@@ -156,8 +140,8 @@ func (j *joining) readOperator() error {
 
 // useOperator finds a JWT of the operator that names the signer: the server's, or else the store's or the directory's.
 func (j *joining) useOperator(op *jwt.OperatorClaims, tokens []string) error {
-	if j.req.operator != nil {
-		tokens = append(tokens, j.req.operator.JWT)
+	if j.Request.operator != nil {
+		tokens = append(tokens, j.Request.operator.JWT)
 	}
 	if j.made != nil {
 		tokens = append(tokens, j.made.OperatorJWT())
@@ -181,7 +165,7 @@ func (j *joining) signerOf(op *jwt.OperatorClaims) (nkeys.KeyPair, error) {
 	if !op.StrictSigningKeyUsage {
 		keys = append(keys, op.Subject)
 	}
-	given := cmp.Or(j.req.operator, &Operator{})
+	given := cmp.Or(j.Request.operator, &Operator{})
 	if own, err := jwt.DecodeOperatorClaims(given.JWT); err == nil && own.Subject != op.Subject {
 		return nil, exit.Refused(fmt.Errorf("the server trusts the operator %s (%.8s), not %s (%.8s); nothing was changed",
 			op.Name, op.Subject, own.Name, own.Subject), "name that one with --operator, or other servers with --server")
@@ -192,7 +176,7 @@ func (j *joining) signerOf(op *jwt.OperatorClaims) (nkeys.KeyPair, error) {
 	trusted := slices.Contains(keys, j.made.SignerKey())
 	switch {
 	case j.made.OperatorKey() != op.Subject || !trusted && given.Key == nil:
-		return nil, exit.Refused(fmt.Errorf("the server does not trust %s, the key that signs the accounts of %s", j.made.SignerKey(), show.Path(j.req.Dir)),
+		return nil, exit.Refused(fmt.Errorf("the server does not trust %s, the key that signs the accounts of %s", j.made.SignerKey(), show.Path(j.Request.Dir)),
 			"name the servers that do; if their operator has retired the key, give the directory another with --operator or --operator-key")
 	case trusted && !given.OneKey:
 		return j.made.OperatorSigner()
@@ -211,30 +195,30 @@ func (j *joining) replaceSigner() error {
 	}
 	j.joined = append(j.joined, provision.Action{Kind: provision.KindKey, Name: "operator key", Action: provision.Update,
 		Diff: []string{j.made.SignerKey() + " → " + public + "; provision each other space of the directory too"}})
-	if j.req.PlanOnly {
-		j.servers.rekeys = true
+	if j.Request.PlanOnly {
+		j.Servers.rekeys = true
 		return nil
 	}
-	return Edit(j.env, j.req.Dir, j.req.Timeout, func(d *keydir.Dir) error {
+	return Edit(j.Env, j.Request.Dir, j.Request.Timeout, func(d *keydir.Dir) error {
 		all, err := d.Accounts()
-		if err := cmp.Or(err, allHere(d)); err != nil {
+		if err := cmp.Or(err, AllHere(d)); err != nil {
 			return err
 		}
 		held := slices.Clone(j.held)
 		for _, a := range all {
-			v, err := j.link.Read(j.env.Context, a.Public)
+			v, err := j.link.Read(j.Env.Context, a.Public)
 			if err != nil {
 				return connect.Explained("account "+a.Name, err)
 			}
 			held = append(held, v.All()...)
 		}
 		resign := func(r accounts.Record) error { return r.Resign(j.host.Operator, j.host.Signer, held) }
-		return j.env.writerOf(d, "", j.req.Timeout).Update(j.env.Context, resign)
+		return WriterOf(j.Env, d, "", j.Request.Timeout).Update(j.Env.Context, resign)
 	})
 }
 
 func (j *joining) readSystem() error {
-	v, err := j.link.Read(j.env.Context, j.operator.SystemAccount)
+	v, err := j.link.Read(j.Env.Context, j.operator.SystemAccount)
 	if j.link.TakesNoPush() {
 		return exit.Refused(errors.New("no server has a resolver of type full, so none can take a new account"),
 			"nsc generate config --nats-resolver prints such a configuration")
@@ -258,31 +242,31 @@ func (j *joining) readSystem() error {
 
 // checkFit runs the doctor's gate with the operator's login, so that servers that cannot carry the space are left as they are.
 func (j *joining) checkFit() error {
-	r := j.req.Fit
+	r := j.Request.Fit
 	if r == nil || r.SkipDoctor != "" {
 		return nil
 	}
-	floors, err := FloorsFor(j.req.Dir, j.contract, j.topology)
+	floors, err := FloorsFor(j.Request.Dir, j.Contract, j.Topology)
 	if err != nil {
 		return err
 	}
-	answers, err := consult(j.env, j.link.Doctor, doctor.Options{Timeout: r.Wait, Servers: r.Servers, Clusters: r.Cluster})
+	answers, err := Consult(j.Env, j.link.Doctor, doctor.Options{Timeout: r.Wait, Servers: r.Servers, Clusters: r.Cluster})
 	if err != nil {
 		return err
 	}
-	report := answers.judge(floors)
+	report := answers.Judge(floors)
 	if err := clocksAgree(report); err != nil {
 		return err
 	}
-	report.Checks = slice.Filter(report.Checks, func(c doctor.Result) bool { return slices.Contains(gateChecks, c.ID) }) // the next run warns of the rest
-	return j.env.refuseUnfit(report)
+	report.Checks = slice.Filter(report.Checks, func(c doctor.Result) bool { return slices.Contains(GateChecks, c.ID) }) // the next run warns of the rest
+	return j.Env.refuseUnfit(report)
 }
 
 // action describes the new key. That a directory has lost its key is drift.
 func (j *joining) action() provision.Action {
 	a := provision.Action{Kind: provision.KindKey, Name: "SYS signing key", Account: contract.SystemAccount, Action: provision.Create,
 		Diff: []string{"in the system account of " + j.operator.Name + ", for the credentials " +
-			strings.Join(sorted.Keys(systemProfiles(j.contract, j.topology, j.name)), ", ")}}
+			strings.Join(sorted.Keys(SystemProfiles(j.Contract, j.Topology, j.Name)), ", ")}}
 	if j.made != nil {
 		a.Action, a.Diff = provision.Update, append(a.Diff, "it replaces "+j.made.GuestKey()+", which a server lacks")
 	}
@@ -300,13 +284,13 @@ func (j *joining) addKey() error {
 		old = j.made.GuestKey()
 	}
 	j.host.SystemKey = key
-	if j.host.System, err = accounts.SwapKey(j.base, public, old, j.host.Signer, j.env.Now()); err != nil {
+	if j.host.System, err = accounts.SwapKey(j.base, public, old, j.host.Signer, j.Env.Now()); err != nil {
 		return err
 	}
 	if err := j.store(); err != nil {
 		return err
 	}
-	if err := j.link.Push(j.env.Context, j.host.System); err != nil {
+	if err := j.link.Push(j.Env.Context, j.host.System); err != nil {
 		return connect.Explained("the system account", err)
 	}
 	return j.keep(public, old)
@@ -314,17 +298,17 @@ func (j *joining) addKey() error {
 
 func (j *joining) store() error {
 	if j.made != nil {
-		return Edit(j.env, j.req.Dir, j.req.Timeout, func(d *keydir.Dir) error {
-			return j.env.writerOf(d, "", j.req.Timeout).Update(j.env.Context, func(accounts.Record) error {
-				return keydir.Rejoin(d, j.host, j.env.Now(), j.env.Rand)
+		return Edit(j.Env, j.Request.Dir, j.Request.Timeout, func(d *keydir.Dir) error {
+			return WriterOf(j.Env, d, "", j.Request.Timeout).Update(j.Env.Context, func(accounts.Record) error {
+				return keydir.Rejoin(d, j.host, j.Env.Now(), j.Env.Rand)
 			})
 		})
 	}
-	ctx, cancel := context.WithTimeout(j.env.Context, retry.Limit(j.env.Context, j.req.Timeout))
+	ctx, cancel := context.WithTimeout(j.Env.Context, retry.Limit(j.Env.Context, j.Request.Timeout))
 	defer cancel()
-	_, made, err := keydir.EnsureGuest(ctx, j.req.Dir, j.host, j.dirOptions())
+	_, made, err := keydir.EnsureGuest(ctx, j.Request.Dir, j.host, j.dirOptions())
 	if err == nil && !made {
-		return exit.Failed(fmt.Errorf("another command has just made %s", show.Path(j.req.Dir)), "run it again")
+		return exit.Failed(fmt.Errorf("another command has just made %s", show.Path(j.Request.Dir)), "run it again")
 	}
 	return err
 }
@@ -332,23 +316,23 @@ func (j *joining) store() error {
 // keep puts the key into the operator's own copy of the system account. Changes in that copy that were never pushed stay unpushed. A key
 // of an earlier run is not put into a copy that was edited since: its owner may have removed it because it has leaked.
 func (j *joining) keep(key, old string) error {
-	if j.req.operator == nil || j.req.operator.Keep == nil || j.req.PlanOnly {
+	if j.Request.operator == nil || j.Request.operator.Keep == nil || j.Request.PlanOnly {
 		return nil
 	}
 	earlier := j.host.System == ""
-	return j.req.operator.Keep(func(token string) (string, error) {
+	return j.Request.operator.Keep(func(token string) (string, error) {
 		switch {
 		case keydir.SignedBy(token, key):
 			return token, nil
 		case earlier && dateOf(token) >= dateOf(j.base):
-			fmt.Fprintf(j.env.Notes, "cotalctl: warning: the store's system account lacks the directory's key %s; after you push it, run this again\n", key)
+			fmt.Fprintf(j.Env.Notes, "cotalctl: warning: the store's system account lacks the directory's key %s; after you push it, run this again\n", key)
 			return token, nil
 		case earlier:
-			fmt.Fprintf(j.env.Notes, "cotalctl: note: the directory's key %s is added to the store's system account\n", key)
+			fmt.Fprintf(j.Env.Notes, "cotalctl: note: the directory's key %s is added to the store's system account\n", key)
 		case token == j.base:
 			return j.host.System, nil
 		}
-		return accounts.SwapKey(token, key, old, j.host.Signer, j.env.Now())
+		return accounts.SwapKey(token, key, old, j.host.Signer, j.Env.Now())
 	})
 }
 
@@ -358,8 +342,8 @@ func dateOf(token string) int64 {
 	return claims.IssuedAt
 }
 
-// replaceSystem names the command that replaces a directory's system credentials.
-func replaceSystem(d *keydir.Dir) string {
+// ReplaceSystem names the command that replaces a directory's system credentials.
+func ReplaceSystem(d *keydir.Dir) string {
 	if d.Guest() {
 		return "to replace them all, run nsc edit account SYS --rm-sk " + d.GuestKey() + ", push it, and run provision space with --operator or --creds"
 	}

@@ -23,9 +23,9 @@ import (
 )
 
 // stores returns the folders of a guest's operator that are on this machine.
-func (v *servers) stores() []string {
-	known, _ := keydir.KnownTo(v.dir) // the link has reported an error
-	if o := v.req.operator; o != nil && o.Store != "" {
+func (v *Servers) stores() []string {
+	known, _ := keydir.KnownTo(v.Dir) // the link has reported an error
+	if o := v.Req.operator; o != nil && o.Store != "" {
 		known.Stores = slice.AppendNew(known.Stores, o.Store)
 	}
 	return slice.Filter(known.Stores, func(store string) bool {
@@ -35,24 +35,24 @@ func (v *servers) stores() []string {
 }
 
 // refreshCopies keeps the copies of a guest's accounts current that nsc pull has made.
-func (v *servers) refreshCopies() error {
-	if !v.dir.Guest() {
+func (v *Servers) refreshCopies() error {
+	if !v.Dir.Guest() {
 		return nil
 	}
 	stores := v.stores()
 	for _, store := range stores {
-		edited, err := v.writer.RefreshCopies(v.env.Context, store)
+		edited, err := v.writer.RefreshCopies(v.Env.Context, store)
 		if err != nil {
 			return exit.Refused(fmt.Errorf("the servers have the change, but a push from the nsc store %s may undo it: %w", show.Path(store), err),
 				"run nsc pull --all there before the next nsc push")
 		}
 		for _, name := range edited {
-			v.say("warning: the copy of account " + name + " in the nsc store has edits that were never pushed, so it gets only the revocations; " +
+			v.Say("warning: the copy of account " + name + " in the nsc store has edits that were never pushed, so it gets only the revocations; " +
 				"nsc push would undo any other change, until you run nsc pull --account " + show.Arg(name) + " --overwrite-newer")
 		}
 	}
 	if v.strict && len(stores) == 0 {
-		v.say("note: if nsc pull has copied the space's accounts into a store, pull again: a push of an older copy undoes this change; " +
+		v.Say("note: if nsc pull has copied the space's accounts into a store, pull again: a push of an older copy undoes this change; " +
 			"provision space with --operator names a store that is kept current")
 	}
 	return nil
@@ -63,13 +63,13 @@ var ErrPinned = errors.New("its resolver_pinned_accounts lacks")
 
 // checkPinned fails if the operator's servers will admit no user of one of a guest's accounts. They take its JWT all the same, and show
 // resolver_pinned_accounts only by counting the logins that it has refused. nc is a connection of the doctor role, or nil.
-func (d *dialer) checkPinned(nc *nats.Conn) error {
-	if nc == nil || !d.dir.Guest() {
+func (d *Dialer) checkPinned(nc *nats.Conn) error {
+	if nc == nil || !d.Dir.Guest() {
 		return nil
 	}
 	var refused []string
-	for _, name := range d.topology.Accounts {
-		key, err := d.env.signingKey(d.dir, d.space, keydir.AccountID(d.topology.Accounts, name))
+	for _, name := range d.Topology.Accounts {
+		key, err := d.Env.signingKey(d.Dir, d.Space, keydir.AccountID(d.Topology.Accounts, name))
 		if err == nil && d.refuses(key) { // whoever needs the key reports an error
 			refused = append(refused, key.account.Public)
 		}
@@ -77,21 +77,21 @@ func (d *dialer) checkPinned(nc *nats.Conn) error {
 	if refused == nil {
 		return nil
 	}
-	c, err := census.Take(d.env.Context, nc, time.Second, d.env.Now)
+	c, err := census.Take(d.Env.Context, nc, time.Second, d.Env.Now)
 	if err != nil || !slices.ContainsFunc(c.Servers, func(s *census.Server) bool { return s.Unpinned > 0 }) {
 		return err
 	}
-	return exit.Refused(fmt.Errorf("a server refuses the users of space %s, because %w %s", d.space, ErrPinned,
+	return exit.Refused(fmt.Errorf("a server refuses the users of space %s, because %w %s", d.Space, ErrPinned,
 		strings.Join(refused, ", ")), "add those keys on every server, reload it, and run this again")
 }
 
-func (v *servers) checkAdmitted() error { return v.checkPinned(v.home.Doctor) }
+func (v *Servers) CheckAdmitted() error { return v.checkPinned(v.Home.Doctor) }
 
-// connectAccount is [dialer.connect], and explains a login that resolver_pinned_accounts has refused.
-func (v *servers) connectAccount(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
-	conn, err := v.connect(ctx, account, profile, in)
+// connectAccount is [Dialer.Connect], and explains a login that resolver_pinned_accounts has refused.
+func (v *Servers) connectAccount(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
+	conn, err := v.Connect(ctx, account, profile, in)
 	if err != nil && errors.Is(connect.Cause(err), nats.ErrAuthorization) {
-		if pinned := v.checkAdmitted(); errors.Is(pinned, ErrPinned) {
+		if pinned := v.CheckAdmitted(); errors.Is(pinned, ErrPinned) {
 			return nil, pinned
 		}
 	}
@@ -99,14 +99,14 @@ func (v *servers) connectAccount(ctx context.Context, account, profile string, i
 }
 
 // refuses reports whether a named server refuses a new user of an account.
-func (d *dialer) refuses(key signingKey) bool {
-	cred, err := d.env.mintNone(key.issuer, key.account)
+func (d *Dialer) refuses(key SigningKey) bool {
+	cred, err := MintProbe(d.Env, key.issuer, key.account)
 	if err != nil {
 		return false
 	}
 	login, err := connect.User(cred)
-	return err == nil && slices.ContainsFunc(strings.Split(d.url, ","), func(url string) bool {
-		nc, err := d.at(url).dial(0, login...)
+	return err == nil && slices.ContainsFunc(strings.Split(d.Url, ","), func(url string) bool {
+		nc, err := d.at(url).Dial(0, login...)
 		if err == nil {
 			nc.Close()
 		}

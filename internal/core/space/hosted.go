@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // Hosted is the set of provisioned spaces that a directory's broker serves.
@@ -17,7 +18,7 @@ type Hosted struct {
 }
 
 type hosted struct {
-	Record
+	record.Record
 	contract *contract.Contract
 }
 
@@ -38,10 +39,10 @@ func Host(env *Env, d *keydir.Dir, anyway bool) (*Hosted, error) {
 		if err != nil {
 			return nil, err
 		}
-		rec := Record{info, d.Path(), name}
+		rec := record.Record{info, d.Path(), name}
 		c := loaded[rec.Contract]
 		if c == nil || rec.Name != "" && rec.Name != c.Name {
-			c, err = rec.contract()
+			c, err = record.ContractOf(rec)
 			if err != nil && !anyway {
 				return nil, err
 			}

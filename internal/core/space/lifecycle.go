@@ -9,24 +9,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
-)
-
-// Names of the contract's lifecycles that cotalctl has a command for.
-const (
-	Principal = "principal" // one combination of owner, actor, uid and role
-	Endpoint  = "endpoint"  // an endpoint with one instance
-	Instance  = "instance"  // an instance without its endpoint
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // ProvisionHolder plans the durables and KV entries of one user of a lifecycle. It refuses a user for which no credential could be minted.
 // Changes returned by earlier calls become invalid.
-func (s *Space) ProvisionHolder(lifecycle string, params Params) (*Change, error) {
+func (s *Space) ProvisionHolder(lifecycle string, params record.Params) (*Change, error) {
 	s.session.CloseHolders()
 	in, err := s.holder(lifecycle, params)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.mintable(lifecycle, in); err != nil {
+	if err := Mintable(s.Env, s.Loaded, lifecycle, in); err != nil {
 		return nil, err
 	}
 	return s.ProvisionInput(lifecycle, in)
@@ -37,7 +31,7 @@ func (s *Space) ProvisionInput(lifecycle string, in compile.Input) (*Change, err
 	if err := s.restoreMemory(); err != nil {
 		return nil, err
 	}
-	plan, err := s.session.PlanLifecycle(s.env.Context, lifecycle, in)
+	plan, err := s.session.PlanLifecycle(s.Env.Context, lifecycle, in)
 	if err == nil {
 		err = s.noteMemory(plan, memoryOfHolder)
 	}
@@ -45,7 +39,7 @@ func (s *Space) ProvisionInput(lifecycle string, in compile.Input) (*Change, err
 }
 
 // RemoveHolder plans to remove one user's durables and KV entries, and nothing else. It works even if minting would refuse the user.
-func (s *Space) RemoveHolder(lifecycle string, params Params) (*Change, error) {
+func (s *Space) RemoveHolder(lifecycle string, params record.Params) (*Change, error) {
 	in, err := s.holder(lifecycle, params)
 	if err != nil {
 		return nil, err
@@ -53,26 +47,26 @@ func (s *Space) RemoveHolder(lifecycle string, params Params) (*Change, error) {
 	if err := s.restoreMemory(); err != nil {
 		return nil, err
 	}
-	plan, err := s.session.PlanRemoval(s.env.Context, lifecycle, in)
+	plan, err := s.session.PlanRemoval(s.Env.Context, lifecycle, in)
 	return s.change(plan, credential.BadInput(err))
 }
 
 // KeepsRecords reports whether a lifecycle writes KV entries. These prevent a removed user from being provisioned again.
 func (s *Space) KeepsRecords(lifecycle string) bool {
-	return len(s.contract.Lifecycles[lifecycle].Records) > 0
+	return len(s.Contract.Lifecycles[lifecycle].Records) > 0
 }
 
 // holder reads and checks the parameters of the user that a lifecycle is provisioned for.
-func (s *Space) holder(lifecycle string, params Params) (compile.Input, error) {
-	if err := s.servers.checkStreamsAreLocal(); err != nil {
+func (s *Space) holder(lifecycle string, params record.Params) (compile.Input, error) {
+	if err := s.Servers.CheckStreamsAreLocal(); err != nil {
 		return compile.Input{}, err
 	}
-	decl, ok := s.contract.Lifecycles[lifecycle]
+	decl, ok := s.Contract.Lifecycles[lifecycle]
 	if !ok {
-		return compile.Input{}, exit.Failed(fmt.Errorf("contract %s declares no lifecycle %q", s.contract.Name, lifecycle), "")
+		return compile.Input{}, exit.Failed(fmt.Errorf("contract %s declares no lifecycle %q", s.Contract.Name, lifecycle), "")
 	}
-	profile := s.contract.Profiles[decl.Profile]
-	in, err := params.Input(profile, s.name)
+	profile := s.Contract.Profiles[decl.Profile]
+	in, err := params.Input(profile, s.Name)
 	if err != nil {
 		return in, err
 	}
@@ -82,21 +76,21 @@ func (s *Space) holder(lifecycle string, params Params) (compile.Input, error) {
 				"add --set "+name+"=KEY, with the key that cotalctl mint printed")
 		}
 	}
-	_, err = credential.NewScope(s.contract, s.topology, profile, in)
-	if err == nil && s.info.Plane && lifecycle == Principal && s.req.AskPlane != nil {
-		err = s.req.AskPlane(in.Values)
+	_, err = credential.NewScope(s.Contract, s.Topology, profile, in)
+	if err == nil && s.Info.Plane && lifecycle == record.Principal && s.Request.AskPlane != nil {
+		err = s.Request.AskPlane(in.Values)
 	}
 	return in, err
 }
 
-// mintable fails if compile or mint would reject the holder's parameters.
-func (s *Space) mintable(lifecycle string, in compile.Input) error {
-	profile := s.contract.Profiles[s.contract.Lifecycles[lifecycle].Profile]
-	scope, err := credential.NewScope(s.contract, s.topology, profile, in)
+// Mintable fails if compile or mint would reject the holder's parameters.
+func Mintable(env *Env, s record.Loaded, lifecycle string, in compile.Input) error {
+	profile := s.Contract.Profiles[s.Contract.Lifecycles[lifecycle].Profile]
+	scope, err := credential.NewScope(s.Contract, s.Topology, profile, in)
 	if err != nil {
 		return err
 	}
-	o := credential.Order{Contract: s.contract, Topology: s.topology, Profile: profile, Judge: s.env.judge}
-	_, err = o.Granted(scope, compile.Accounts(s.contract, s.topology, profile))
+	o := credential.Order{Contract: s.Contract, Topology: s.Topology, Profile: profile, Judge: env.judge}
+	_, err = o.Granted(scope, compile.Accounts(s.Contract, s.Topology, profile))
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
@@ -30,15 +31,15 @@ func keepsMemory(c *contract.Contract) bool {
 	return false
 }
 
-// inMemory returns a test for plan actions on things that the broker keeps only in memory. These are memory streams and buckets (with their
+// InMemory returns a test for plan actions on things that the broker keeps only in memory. These are memory streams and buckets (with their
 // durables and KV entries), and the space's own memory durables on file streams.
-func (s *Space) inMemory() (func(provision.Action) bool, error) {
-	scope, err := compile.NewScope(s.contract, s.topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}})
+func InMemory(s record.Loaded) (func(provision.Action) bool, error) {
+	scope, err := compile.NewScope(s.Contract, s.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.Name}})
 	if err != nil {
 		return nil, err
 	}
 	whole, within := map[[2]string]bool{}, map[[2]string]bool{} // keyed by account and name
-	for id, r := range s.contract.Resources {
+	for id, r := range s.Contract.Resources {
 		if r.Config["storage"] != "memory" {
 			continue
 		}
@@ -52,7 +53,7 @@ func (s *Space) inMemory() (func(provision.Action) bool, error) {
 			within[[2]string{account, strings.TrimPrefix(stream, "KV_")}] = true // actions on records name the bucket
 		}
 	}
-	for _, d := range s.contract.Consumers {
+	for _, d := range s.Contract.Consumers {
 		if d.Config["mem_storage"] != true || !d.Standing {
 			continue
 		}
@@ -75,21 +76,21 @@ func (s *Space) inMemory() (func(provision.Action) bool, error) {
 // restoreMemory recreates the streams and durables that use memory storage, since the embedded broker starts without them. It skips the
 // accounts in fresh, which do not exist yet.
 func (s *Space) restoreMemory(fresh ...string) error {
-	if s.servers.broker == nil || s.restored || !keepsMemory(s.contract) {
+	if s.Servers.Broker == nil || s.restored || !keepsMemory(s.Contract) {
 		return nil
 	}
-	in, err := s.inMemory()
+	in, err := InMemory(s.Loaded)
 	if err != nil {
 		return err
 	}
-	plan, err := s.session.Plan(s.env.Context, fresh)
+	plan, err := s.session.Plan(s.Env.Context, fresh)
 	if err != nil {
 		return err
 	}
 	plan.Actions = slices.DeleteFunc(plan.Actions, func(a provision.Action) bool {
 		return a.Action != provision.Create || slices.Contains(fresh, a.Account) || !in(a)
 	})
-	err = plan.Apply(s.env.Context, nil)
+	err = plan.Apply(s.Env.Context, nil)
 	s.restored = err == nil
 	return err
 }
@@ -102,10 +103,10 @@ const (
 
 // noteMemory adds note to the actions that create something in memory, if the broker is embedded or does not exist yet.
 func (s *Space) noteMemory(plan *provision.Plan, note string) error {
-	if s.servers.broker == nil && s.dir != nil || !keepsMemory(s.contract) {
+	if s.Servers.Broker == nil && s.Dir != nil || !keepsMemory(s.Contract) {
 		return nil
 	}
-	in, err := s.inMemory()
+	in, err := InMemory(s.Loaded)
 	if err != nil {
 		return err
 	}
@@ -135,18 +136,18 @@ func (h *Hosted) Restore(env *Env, broker *embedded.Server) {
 }
 
 func (r hosted) restore(env *Env, h *Hosted, broker *embedded.Server) error {
-	topology, err := Choice{}.topology(r.contract, r.Record)
+	topology, err := record.TopologyOf(record.Choice{}, r.contract, r.Record)
 	if err != nil {
 		return err
 	}
-	s := newSpace(env, Request{Timeout: restoreTime}, ToEdit).borrow(r.Space, r.SpaceInfo, r.contract, topology)
-	s.dir = h.dir
-	s.attach()
-	s.servers.use(broker)
+	s := NewSpace(env, Request{Timeout: restoreTime}, ToEdit).Borrow(r.Space, r.SpaceInfo, r.contract, topology)
+	s.Dir = h.dir
+	s.Attach()
+	s.Servers.use(broker)
 	if pin, _ := broker.Pin(); pin != "" {
-		s.servers.opts = []nats.Option{connect.Pinned(broker.Pin)}
+		s.Servers.Opts = []nats.Option{connect.Pinned(broker.Pin)}
 	}
-	s.session = s.space().Open()
+	s.session = s.Stores().Open()
 	defer s.session.Close()
 	return s.restoreMemory()
 }

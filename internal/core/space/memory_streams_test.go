@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -22,7 +23,7 @@ func TestInMemory(t *testing.T) {
 	c.Resources["table"].Config["storage"] = "memory"
 	c.Consumers["indexD"].Config["mem_storage"] = true
 	top, _ := c.Topology("parted")
-	in, err := (&Space{contract: c, topology: top, name: "main"}).inMemory()
+	in, err := InMemory(record.Loaded{Contract: c, Topology: top, Name: "main"})
 	if err != nil || !keepsMemory(c) {
 		t.Fatal(err)
 	}

@@ -1,11 +1,15 @@
 package space
 
 import (
+	"fmt"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // Purpose is what a space is opened for.
@@ -19,10 +23,10 @@ const (
 	ToRotate
 	ToMove // a broker must run, and all its servers must answer
 	toInspect
-	toSetUpCallout
-	toApply
-	toRestore
-	toReplaceOperator
+	ToSetUpCallout
+	ToApply
+	ToRestore
+	ToReplaceOperator
 )
 
 // traits are the ways in which the purposes differ.
@@ -38,35 +42,35 @@ var purposes = map[Purpose]traits{
 	ToRotate:          {strict: true},
 	ToMove:            {strict: true},
 	toInspect:         {urgent: true},
-	toSetUpCallout:    {strict: true, applying: true},
-	toApply:           {applying: true},
-	toRestore:         {strict: true},
-	toReplaceOperator: {strict: true, rekeys: true},
+	ToSetUpCallout:    {strict: true, applying: true},
+	ToApply:           {applying: true},
+	ToRestore:         {strict: true},
+	ToReplaceOperator: {strict: true, rekeys: true},
 }
 
-// newSpace is the only function that makes a Space.
-func newSpace(env *Env, req Request, p Purpose) *Space {
+// NewSpace is the only function that makes a Space.
+func NewSpace(env *Env, req Request, p Purpose) *Space {
 	req.Unread = req.Unread || purposes[p].urgent
-	return &Space{env: env, req: req, name: req.Name, servers: servers{traits: purposes[p], began: time.Now()}}
+	return &Space{Env: env, Request: req, Loaded: record.Loaded{Name: req.Name}, Servers: Servers{traits: purposes[p], began: time.Now()}}
 }
 
 // Open returns a space with its contract, its directory and its broker. The caller closes it.
 func Open(env *Env, req Request, p Purpose) (*Space, error) {
-	s := newSpace(env, req, p)
-	v := &s.servers
-	steps := []func() error{s.loadRecorded, s.start}
+	s := NewSpace(env, req, p)
+	v := &s.Servers
+	steps := []func() error{s.loadRecorded, s.Start}
 	switch p {
 	case ToProvision:
 		steps = []func() error{s.prepare}
 	case ToRevoke:
-		steps = append(steps, v.checkTrustReachesServers, v.checkAccess, v.link)
+		steps = append(steps, v.CheckTrustReachesServers, v.CheckAccess, v.link)
 	case ToRotate:
-		steps = append(steps, v.checkTrustReachesServers, v.checkAccess, v.linkAll)
+		steps = append(steps, v.CheckTrustReachesServers, v.CheckAccess, v.LinkAll)
 	case ToMove:
-		running := func() error { return checkRunning(env, req) }
-		steps = []func() error{running, s.loadRecorded, s.start, v.checkTrustReachesServers, v.checkAccess, v.linkAll, v.missed, s.checkMovable}
+		running := func() error { return CheckRunning(env, req) }
+		steps = []func() error{running, s.loadRecorded, s.Start, v.CheckTrustReachesServers, v.CheckAccess, v.LinkAll, v.Missed, func() error { return CheckMovable(s) }}
 	default:
-		steps = append(steps, s.checkFitness)
+		steps = append(steps, s.CheckFitness)
 	}
 	if err := target.InTurn(steps...); err != nil {
 		s.Close()
@@ -75,37 +79,59 @@ func Open(env *Env, req Request, p Purpose) (*Space, error) {
 	return s, nil
 }
 
-// attach tells the servers of the space's directory and contract. It connects to nothing.
-func (s *Space) attach() {
-	v := &s.servers
-	v.req = s.req
-	v.writer = s.writer()
-	v.dialer = &dialer{env: s.env, dir: s.dir, contract: s.contract, topology: s.topology, space: s.name, url: s.req.Server,
-		opts: s.req.Options, timeout: s.req.Timeout, renews: &renewal{env: s.env, req: s.req, urgent: v.urgent}}
+// Attach tells the servers of the space's directory and contract. It connects to nothing.
+func (s *Space) Attach() {
+	v := &s.Servers
+	v.Req = s.Request
+	v.writer = s.Writer()
+	v.Dialer = NewDialer(s.Env, s.Loaded, s.Request)
+	v.renews = &Renewal{Env: s.Env, Req: s.Request, urgent: v.urgent}
 }
 
-// start finds the broker, and opens a session with it.
-func (s *Space) start() error {
-	s.attach()
-	v := &s.servers
-	if err := v.start(); err != nil {
+// Start finds the broker, and opens a session with it.
+func (s *Space) Start() error {
+	s.Attach()
+	v := &s.Servers
+	if err := v.Start(); err != nil {
 		return err
 	}
 	switch {
-	case v.broker != nil && !s.env.batch.holds():
-		s.env.batch.keep(s)
-	case v.urgent && v.broker == nil && s.unlock != nil:
-		s.unlock()
+	case v.Broker != nil && !s.Env.batch.Holds():
+		s.Env.batch.keep(s)
+	case v.urgent && v.Broker == nil && s.ReleaseLock != nil:
+		s.ReleaseLock()
 	}
-	s.session = s.space().Open()
+	s.session = s.Stores().Open()
 	return nil
 }
 
-// borrow gives s a contract that its caller has loaded.
-func (s *Space) borrow(name string, info keydir.SpaceInfo, c *contract.Contract, t *contract.Topology) *Space {
-	s.name = name
-	s.info = info
-	s.contract = c
-	s.topology = t
+// Borrow gives s a contract that its caller has loaded.
+func (s *Space) Borrow(name string, info keydir.SpaceInfo, c *contract.Contract, t *contract.Topology) *Space {
+	s.Name = name
+	s.Info = info
+	s.Contract = c
+	s.Topology = t
 	return s
+}
+
+func CheckRunning(env *Env, req Request) error {
+	if req.Server != "" {
+		return nil
+	}
+	d, err := keydir.OpenRecords(req.Dir)
+	if err != nil {
+		return err
+	}
+	if running, err := d.RunningBroker(env.Context); running != nil || err != nil {
+		return err
+	}
+	return exit.Failed(fmt.Errorf("no broker runs on %s", show.Path(req.Dir)), "start it, or name its servers")
+}
+
+// CheckMovable keeps a stale directory from beginning a move, which it could not finish.
+func CheckMovable(s *Space) error {
+	if s.Info.Away != "" {
+		return nil
+	}
+	return s.CheckCurrent()
 }

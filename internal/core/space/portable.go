@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -60,13 +61,13 @@ func checkPortable(env *Env, d *keydir.Dir) error {
 	}
 	names, err := d.Spaces()
 	for _, name := range names {
-		switch rec, err := Recorded(d.Path(), name); {
+		switch rec, err := record.Read(d.Path(), name); {
 		case err != nil:
 			return err
 		case rec.Plane:
 			return refuse("space "+name+" has a plane, which needs the keys on its machine", "keep that space in a plain directory")
 		case filepath.IsAbs(rec.Contract):
-			if version, _ := rec.version(); version == "" {
+			if version, _ := record.StoredVersion(rec); version == "" {
 				fmt.Fprintf(env.Notes, "cotalctl: warning: every machine needs the contract of space %s at %s, until provision space has stored it\n",
 					name, rec.Contract)
 			}

@@ -10,24 +10,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// requireRole fails unless the contract names a profile for the role.
-func requireRole(c *contract.Contract, role string) error {
-	if c.Roles[role] != "" {
-		return nil
-	}
-	return exit.Failed(fmt.Errorf("contract %s has no profile with the role %s", c.Name, role), "name one under roles: in its contract.yaml")
-}
-
-// checkDirMade refuses --server for a directory that does not exist yet. The server cannot trust the new operator, so the command would
+// CheckDirMade refuses --server for a directory that does not exist yet. The server cannot trust the new operator, so the command would
 // fail and leave a useless directory.
-func (s *Space) checkDirMade() error {
-	if s.req.Server == "" || s.req.PlanOnly || !isVacant(s.req.Dir) {
+func (s *Space) CheckDirMade() error {
+	if s.Request.Server == "" || s.Request.PlanOnly || !record.IsVacant(s.Request.Dir) {
 		return nil
 	}
-	return exit.Failed(s.errNoKeys(),
+	return exit.Failed(s.ErrNoKeys(),
 		"name its directory with --dir, or its operator with --operator; for a new server, provision the space without --server first, "+
 			"and run it with the output of cotalctl broker config")
 }
@@ -53,6 +45,6 @@ func checkClock(server string, ahead time.Duration) error {
 		"correct the clock with NTP and run it again; nothing was changed")
 }
 
-func (s *Space) errNoKeys() error {
-	return fmt.Errorf("server %s cannot trust the keys of %s, which do not exist yet", connect.Redacted(s.req.Server), show.Path(s.req.Dir))
+func (s *Space) ErrNoKeys() error {
+	return fmt.Errorf("server %s cannot trust the keys of %s, which do not exist yet", connect.Redacted(s.Request.Server), show.Path(s.Request.Dir))
 }

@@ -12,56 +12,56 @@ import (
 
 // Provision plans the changes that make the space's accounts and their resources match the contract.
 func (s *Space) Provision() (*Change, error) {
-	p := &spacePlanner{Space: s, assessed: apply.NewPlan(s.name, "")}
-	err := target.InTurn(s.servers.checkStreamsAreLocal, p.planHead, p.readVersions, p.planStores, p.assessStores, p.checkConsumers,
+	p := &spacePlanner{Space: s, assessed: apply.NewPlan(s.Name, "")}
+	err := target.InTurn(s.Servers.CheckStreamsAreLocal, p.planHead, p.readVersions, p.planStores, p.assessStores, p.checkConsumers,
 		p.planDirectory, p.assessGrants)
 	if err != nil {
 		return nil, err
 	}
-	change := s.accountChange(p.plan, func() error { return p.accounts.provision(p.plan, p.system) })
+	change := s.AccountChange(p.plan, func() error { return p.accounts.provision(p.plan, p.system) })
 	change.Assessed = p.assessed
 	change.Lagging = func() error { return cmp.Or(p.proveIssuers(), p.proveConsumers()) }
 	return change, nil
 }
 
 // provision writes the accounts, pushes them to the broker, and applies the plan.
-func (u *accountUpdate) provision(plan *provision.Plan, system *systemEdit) error {
-	if err := u.begin(plan); err != nil {
+func (u *AccountUpdate) provision(plan *provision.Plan, system *SystemEdit) error {
+	if err := u.Begin(plan); err != nil {
 		return err
 	}
 	replaces := slices.ContainsFunc(plan.Actions, func(a provision.Action) bool { return a.Kind == provision.KindContract })
 	if replaces {
-		if err := u.revise(); err != nil {
+		if err := u.Revise(); err != nil {
 			return err
 		}
 	}
-	if err := u.ensureAccounts(); err != nil {
+	if err := u.EnsureAccounts(); err != nil {
 		return err
 	}
-	if !u.provisioned() { // mark the records as complete before the first credential is minted
-		if err := u.dir.BeginIssued(u.name); err != nil {
+	if !u.Provisioned() { // mark the records as complete before the first credential is minted
+		if err := u.Dir.BeginIssued(u.Name); err != nil {
 			return err
 		}
 	}
-	if err := target.InTurn(u.storeContract, u.writeRecord); err != nil {
+	if err := target.InTurn(u.storeContract, u.WriteRecord); err != nil {
 		return err
 	}
-	if u.provisioned() && u.was != u.info.Contract {
-		fmt.Fprintf(u.env.Notes, "cotalctl: note: the contract of space %s is now recorded as %s, before as %s\n", u.name, u.info.Contract, u.was)
+	if u.Provisioned() && u.Was != u.Info.Contract {
+		fmt.Fprintf(u.Env.Notes, "cotalctl: note: the contract of space %s is now recorded as %s, before as %s\n", u.Name, u.Info.Contract, u.Was)
 	}
-	if done, err := u.configured(); err != nil {
+	if done, err := u.Configured(); err != nil {
 		return err
 	} else if !done {
-		if err := u.writeConfig(); err != nil {
+		if err := u.WriteConfig(); err != nil {
 			return err
 		}
 	}
-	if err := u.writeSystem(system); err != nil {
+	if err := u.WriteSystem(system); err != nil {
 		return err
 	}
-	err := target.InTurn(u.servers.converge, u.servers.checkAdmitted, func() error { return u.applyPlan(plan) })
+	err := target.InTurn(u.Servers.Converge, u.Servers.CheckAdmitted, func() error { return u.applyPlan(plan) })
 	if err != nil && replaces {
-		fmt.Fprintln(u.env.Notes, "cotalctl: warning: new credentials already follow the new contract, but the servers may not: "+
+		fmt.Fprintln(u.Env.Notes, "cotalctl: warning: new credentials already follow the new contract, but the servers may not: "+
 			"run this again, or provision the old contract")
 	}
 	return err

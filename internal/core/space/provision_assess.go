@@ -17,20 +17,22 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
 	"github.com/cotalctl/cotalctl/internal/core/needs"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // assessStores finds what the change does to messages. A new space has none.
 func (p *spacePlanner) assessStores() error {
 	change := p.versions
-	if !p.provisioned() || !change.Edited && p.plan.Pending() == 0 {
+	if !p.Provisioned() || !change.Edited && p.plan.Pending() == 0 {
 		p.refuseCrowded(nil)
 		return nil
 	}
 	if !change.Edited {
-		same, err := assess.NewVersion(p.contract, p.topology, p.name, p.info.Replicas)
+		same, err := assess.NewVersion(p.Contract, p.Topology, p.Name, p.Info.Replicas)
 		if err != nil {
 			return err
 		}
@@ -46,22 +48,22 @@ func (p *spacePlanner) assessStores() error {
 			store.Ownership = jsplan.Adopted
 		}
 		if adopted || known && change.Edited || store.Changing() {
-			target.ObserveConsumers(p.env.Context, store, p.session)
+			target.ObserveConsumers(p.Env.Context, store, p.session)
 		}
 		store.Asked = p.statedLimits(change.Next.Shape.Declares(store.Stream))
 		consumers[store.Store] = slice.Map(store.Consumers, func(c assess.Consumer) *jsplan.ConsumerInfo { return c.ConsumerInfo })
 	}
 	p.refuseCrowded(consumers)
-	change.Revertible = p.applied()
-	err := target.Assess(p.env.Context, p.assessed, change, p.session)
-	if p.applied() {
+	change.Revertible = p.ManagedByApply()
+	err := target.Assess(p.Env.Context, p.assessed, change, p.session)
+	if p.ManagedByApply() {
 		p.leaveHarmToApply()
 	}
 	return err
 }
 
 func (p *spacePlanner) refuseCrowded(consumers map[*jsplan.Store][]*jsplan.ConsumerInfo) {
-	if p.req.CutFrom != "" { // see cutRefusals
+	if p.Request.CutFrom != "" { // see cutRefusals
 		return
 	}
 	existing := func(s *jsplan.Store) []*jsplan.ConsumerInfo { return consumers[s] }
@@ -73,9 +75,9 @@ func (p *spacePlanner) statedLimits(declared *resources.Stream) (keys []string) 
 	if declared == nil {
 		return nil
 	}
-	limited := Limited(p.contract, p.info).Resources[declared.ID]
-	for key, value := range map[string]int64{"max_age": int64(p.req.Limits.MaxAge), "max_bytes": p.req.Limits.MaxBytes} {
-		if adjustable(limited) && value != 0 && limited.Config[key] == value {
+	limited := record.Limited(p.Contract, p.Info).Resources[declared.ID]
+	for key, value := range map[string]int64{"max_age": int64(p.Request.Limits.MaxAge), "max_bytes": p.Request.Limits.MaxBytes} {
+		if record.Adjustable(limited) && value != 0 && limited.Config[key] == value {
 			keys = append(keys, key)
 		}
 	}
@@ -97,8 +99,8 @@ func (p *spacePlanner) leaveHarmToApply() {
 
 // assessGrants finds what a new version of the contract does to its users.
 func (p *spacePlanner) assessGrants() error {
-	stored, err := p.recorded.version()
-	if err == nil && p.version != "" && p.version != stored {
+	stored, err := record.StoredVersion(p.Recorded)
+	if err == nil && p.Version != "" && p.Version != stored {
 		p.auditInvariants()
 		p.checkLifecycles()
 		p.noteNeeds()
@@ -113,17 +115,17 @@ func (p *spacePlanner) assessGrants() error {
 
 // noteNeeds reports the required grants that a copy of a built-in contract lacks.
 func (p *spacePlanner) noteNeeds() {
-	for _, g := range needs.Groups(needs.Of(p.contract, p.name), needs.Harms) {
-		p.assessed.Warn(apply.Note, apply.KindContract, p.contract.Name, g[0].Profile+" "+g.String())
+	for _, g := range needs.Groups(needs.Of(p.Contract, p.Name), needs.Harms) {
+		p.assessed.Warn(apply.Note, apply.KindContract, p.Contract.Name, g[0].Profile+" "+g.String())
 	}
 }
 
 // checkLifecycles reports the durables that could be provisioned for no holder.
 func (p *spacePlanner) checkLifecycles() {
-	for _, l := range p.contract.Lifecycles {
+	for _, l := range p.Contract.Lifecycles {
 		for _, d := range l.Durables {
-			if flaw := provision.HolderFlaw(p.contract, p.contract.Consumers[d.Consumer]); flaw != "" {
-				p.assessed.Warn(apply.Note, apply.KindContract, p.contract.Name,
+			if flaw := provision.HolderFlaw(p.Contract, p.Contract.Consumers[d.Consumer]); flaw != "" {
+				p.assessed.Warn(apply.Note, apply.KindContract, p.Contract.Name,
 					"provision "+l.Name+" will fail for consumer "+d.Consumer+": the server does not accept "+flaw)
 			}
 		}
@@ -132,16 +134,16 @@ func (p *spacePlanner) checkLifecycles() {
 
 // auditInvariants reports the invariants that the contract breaks. The space works all the same, as far as nobody needs such a credential.
 func (p *spacePlanner) auditInvariants() {
-	if len(p.contract.Invariants) == 0 {
+	if len(p.Contract.Invariants) == 0 {
 		return
 	}
-	warn := func(text string) { p.assessed.Warn(apply.Note, apply.KindContract, p.contract.Name, text) }
-	report, err := audit.Contract(audit.Config{Contract: p.contract, Topology: p.topology.Name, Space: p.name, Now: p.env.Now(), NoDeputies: true})
+	warn := func(text string) { p.assessed.Warn(apply.Note, apply.KindContract, p.Contract.Name, text) }
+	report, err := audit.Contract(audit.Config{Contract: p.Contract, Topology: p.Topology.Name, Space: p.Name, Now: p.Env.Now(), NoDeputies: true})
 	if err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		warn("not all of it compiles, so mint may fail: " + first)
 	}
-	own := slice.Group(p.contract.Invariants, func(inv *contract.Invariant) string { return inv.Code })
+	own := slice.Group(p.Contract.Invariants, func(inv *contract.Invariant) string { return inv.Code })
 	breaks := func(f audit.Finding) bool { return f.Severity == audit.Error && f.Counts() && own[f.Code] != nil }
 	broken := slice.Filter(cmp.Or(report, &audit.Report{}).Findings, breaks)
 	for _, found := range sorted.Values(slice.Group(broken, func(f audit.Finding) string { return f.Subject })) {
@@ -156,23 +158,23 @@ func (p *spacePlanner) auditInvariants() {
 
 // noteReissues counts the credentials of edited profiles that the new version would mint differently.
 func (p *spacePlanner) noteReissues(edited []string) error {
-	issued, err := p.dir.Issued(p.name, p.env.Now())
+	issued, err := p.Dir.Issued(p.Name, p.Env.Now())
 	if err == nil {
-		issued, err = stillValid(p.dir, p.name, issued)
+		issued, err = minted.StillValid(p.Dir, p.Name, issued)
 	}
 	byProfile := slice.Group(issued, func(i keydir.Issued) string { return i.Profile })
 	old := p.versions.Old.Contract
-	versions := &memo[string, *assess.Version]{}
+	versions := &Memo[string, *assess.Version]{}
 	for _, profile := range edited {
 		stale := slice.Filter(byProfile[profile], func(i keydir.Issued) bool {
-			follows := slices.ContainsFunc(p.info.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
-			was, unread := versions.get(i.Contract, func() (*assess.Version, error) { return p.mintedUnder(i.Contract) })
+			follows := slices.ContainsFunc(p.Info.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
+			was, unread := versions.Get(i.Contract, func() (*assess.Version, error) { return p.mintedUnder(i.Contract) })
 			return !follows && (unread != nil || p.mintsOtherwise(was, i))
 		})
-		if len(stale) == 0 || p.contract.Profiles[profile] == nil {
+		if len(stale) == 0 || p.Contract.Profiles[profile] == nil {
 			continue
 		}
-		names := sorted.Set(slice.Map(stale, func(i keydir.Issued) string { return printedName(old, i) }))
+		names := sorted.Set(slice.Map(stale, func(i keydir.Issued) string { return minted.PrintedName(old, i) }))
 		p.assessed.Reissue = append(p.assessed.Reissue, apply.Reissue{Profile: profile, Credentials: len(stale),
 			Reason: "a credential keeps what it was minted with, so mint again for " + apply.Names(names)})
 	}
@@ -181,35 +183,35 @@ func (p *spacePlanner) noteReissues(edited []string) error {
 
 // mintedUnder loads the version in the record of a credential. That of an earlier release has none.
 func (p *spacePlanner) mintedUnder(version string) (*assess.Version, error) {
-	inForce, _ := p.recorded.version() // readVersions has read it
+	inForce, _ := record.StoredVersion(p.Recorded) // readVersions has read it
 	if version == "" || version == inForce {
 		return p.versions.Old, nil
 	}
-	was, placed, err := Choice{}.Load(p.recorded.earlier(version))
+	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(p.Recorded, version))
 	if err != nil {
 		return nil, err
 	}
-	return assess.NewVersion(was, placed, p.name, p.recorded.Replicas)
+	return assess.NewVersion(was, placed, p.Name, p.Recorded.Replicas)
 }
 
 func (p *spacePlanner) mintsOtherwise(was *assess.Version, i keydir.Issued) bool {
 	sameTerms := maps.Equal(was.Terms(i.Profile), p.versions.Next.Terms(i.Profile))
-	return !sameTerms || lostBy(was.Contract, p.contract, p.recorded, i) != "" || lostBy(p.contract, was.Contract, p.recorded, i) != ""
+	return !sameTerms || minted.LostBy(was.Contract, p.Contract, p.Recorded, i) != "" || minted.LostBy(p.Contract, was.Contract, p.Recorded, i) != ""
 }
 
 // noteScopedUsers names the live subscriptions that end. Only the users of a scoped key follow a contract at once.
 func (p *spacePlanner) noteScopedUsers() error {
-	for _, acc := range slice.Filter(p.accounts.accounts, func(acc accountState) bool { return acc.had != nil }) {
+	for _, acc := range slice.Filter(p.accounts.Accounts, func(acc AccountState) bool { return acc.Had != nil }) {
 		scopes := map[string]jwtplan.Rescoped{}
-		for _, k := range p.accounts.partsOf(acc.name).scoped {
-			next, err := p.scopeOf(k)
+		for _, k := range p.accounts.PartsOf(acc.Name).Scoped {
+			next, err := p.ScopeOf(k)
 			if err != nil {
 				return err
 			}
-			scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: jwtplan.ScopeIn(acc.had.Claims, k.Key), Has: next}
+			scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: jwtplan.ScopeIn(acc.Had.Claims, k.Key), Has: next}
 		}
-		clients, unseen := jwtplan.Subscribers(p.env.Context, p.servers.set.Links(), acc.had.Claims, scopes, nil)
-		p.assessed.Add(assess.Subscriptions(p.accountLabel(acc.name), clients, unseen)...)
+		clients, unseen := jwtplan.Subscribers(p.Env.Context, p.Servers.Set.Links(), acc.Had.Claims, scopes, nil)
+		p.assessed.Add(assess.Subscriptions(p.AccountLabel(acc.Name), clients, unseen)...)
 	}
 	return nil
 }

@@ -18,59 +18,53 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/brokers"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
-	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// servers is a command's way to the servers of its directory. Before [Space.attach] it leads nowhere.
-type servers struct {
-	*dialer
+// Servers is a command's way to the servers of its directory. Before [Space.Attach] it leads nowhere.
+type Servers struct {
+	*Dialer
 	traits
-	req    Request
+	Req    Request
 	writer *accounts.Writer
 	began  time.Time
 
-	broker *embedded.Server // nil unless it runs in this process
-	alone  bool             // no broker runs, and another command has the directory's stores
-	home   accounts.Link    // to the named broker; its connections are made on demand
-	set    *brokers.Set     // nil until the named broker is counted, and if it cannot be
+	Broker *embedded.Server // nil unless it runs in this process
+	Alone  bool             // no broker runs, and another command has the directory's stores
+	Home   accounts.Link    // to the named broker; its connections are made on demand
+	Set    *brokers.Set     // nil until the named broker is counted, and if it cannot be
 
 	searched bool           // the other brokers are linked too
 	said     []string       // see say
-	fitness  *Fitness       // nil if the doctor did not run
-	proof    accounts.Proof // of the last convergence
+	Fitness  *Fitness       // nil if the doctor did not run
+	Proof    accounts.Proof // of the last convergence
 }
 
-// On returns a request for a space of dir, on these servers.
-func On(servers connect.Servers, dir, name string) Request {
-	return Request{Dir: dir, Name: name, Server: servers.URLs, Offline: servers.Offline, Timeout: servers.Timeout, Options: servers.Options,
-		stated: census.Stated{Servers: servers.Expected, Clusters: servers.Clusters, Recalled: servers.Recalled}}
-}
-
-// say prints a note or a warning once.
-func (v *servers) say(text string) {
+// Say prints a note or a warning once.
+func (v *Servers) Say(text string) {
 	if !slices.Contains(v.said, text) {
 		v.said = append(v.said, text)
-		fmt.Fprintf(v.env.Notes, "cotalctl: %s\n", textfmt.Printable(text))
+		fmt.Fprintf(v.Env.Notes, "cotalctl: %s\n", textfmt.Printable(text))
 	}
 }
 
-// external reports whether the command reaches servers that run outside of it.
-func (v *servers) external() bool { return v.broker == nil && !v.alone }
+// External reports whether the command reaches servers that run outside of it.
+func (v *Servers) External() bool { return v.Broker == nil && !v.Alone }
 
-// start finds the broker: the named server, the one that runs on the directory, else an embedded one.
-func (v *servers) start() error {
-	switch b := v.env.batch; {
-	case b.holds():
+// Start finds the broker: the named server, the one that runs on the directory, else an embedded one.
+func (v *Servers) Start() error {
+	switch b := v.Env.batch; {
+	case b.Holds():
 		v.use(b.broker)
-	case v.url != "":
-	case !v.dir.Locked(): // a revocation beside another command
-		running := v.dir.Serving(v.env.Context)
-		v.alone = running == nil
-		if v.alone {
+	case v.Url != "":
+	case !v.Dir.Locked(): // a revocation beside another command
+		running := v.Dir.Serving(v.Env.Context)
+		v.Alone = running == nil
+		if v.Alone {
 			return nil
 		}
-		v.url = running.URL
+		v.Url = running.URL
 	default:
 		if err := v.embed(); err != nil {
 			return err
@@ -80,18 +74,18 @@ func (v *servers) start() error {
 		v.preferAnswering()
 	}
 	// An embedded broker stands in for the directory's servers only if it has no others, which would refuse the new credentials.
-	if remote, err := v.dir.Servers(); v.broker == nil || err == nil && len(remote) == 0 {
+	if remote, err := v.Dir.Servers(); v.Broker == nil || err == nil && len(remote) == 0 {
 		v.renewal().ifDue()
 	}
 	return nil
 }
 
-func (v *servers) embed() error {
-	config := serverOptions(v.contract)
+func (v *Servers) embed() error {
+	config := serverOptions(v.Contract)
 	config.Port = -1
-	broker, err := embedded.Start(v.env.Context, embedded.Options{Dir: v.dir, Config: config, Stopping: v.env.Stopping})
+	broker, err := embedded.Start(v.Env.Context, embedded.Options{Dir: v.Dir, Config: config, Stopping: v.Env.Stopping})
 	if running, ok := errors.AsType[*embedded.RunningError](err); ok {
-		v.url = running.Running.URL
+		v.Url = running.Running.URL
 		return nil
 	}
 	if err == nil {
@@ -102,92 +96,92 @@ func (v *servers) embed() error {
 
 // use connects to an embedded broker over loopback. Credentials allow only STANDARD and WEBSOCKET connections, and an in-process connection
 // is neither.
-func (v *servers) use(broker *embedded.Server) {
-	v.broker = broker
+func (v *Servers) use(broker *embedded.Server) {
+	v.Broker = broker
 	v.renews.broker = broker
-	v.url = broker.ClientURL()
+	v.Url = broker.ClientURL()
 }
 
-func (v *servers) close() {
-	v.home.Close()
-	v.set.Close()
-	if v.broker != nil && v.env.batch == nil {
-		if err := v.broker.Shutdown(); err != nil {
-			fmt.Fprintf(v.env.Notes, "cotalctl: warning: broker: %s\n", err)
+func (v *Servers) Close() {
+	v.Home.Close()
+	v.Set.Close()
+	if v.Broker != nil && v.Env.batch == nil {
+		if err := v.Broker.Shutdown(); err != nil {
+			fmt.Fprintf(v.Env.Notes, "cotalctl: warning: broker: %s\n", err)
 		}
 	}
 }
 
 // connectSystem connects to an external broker with the credential that may push account JWTs.
-func (v *servers) connectSystem() (err error) {
-	if v.external() && v.home.Pusher == nil {
-		v.home.Pusher, err = v.pusher(v.req.Creds)
+func (v *Servers) connectSystem() (err error) {
+	if v.External() && v.Home.Pusher == nil {
+		v.Home.Pusher, err = v.pusher(v.Req.Creds)
 	}
 	return err
 }
 
 // connectDoctor connects in the doctor role.
-func (v *servers) connectDoctor() error {
-	err := requireRole(v.contract, contract.RoleDoctor)
-	if err == nil && v.home.Doctor == nil {
-		v.home.Doctor, err = v.system(contract.RoleDoctor)
+func (v *Servers) connectDoctor() error {
+	err := record.RequireRole(v.Contract, contract.RoleDoctor)
+	if err == nil && v.Home.Doctor == nil {
+		v.Home.Doctor, err = v.system(contract.RoleDoctor)
 	}
 	return err
 }
 
-// asDoctor calls ask with a connection of the doctor role.
-func (v *servers) asDoctor(ask func(*nats.Conn) error) error {
+// AsDoctor calls ask with a connection of the doctor role.
+func (v *Servers) AsDoctor(ask func(*nats.Conn) error) error {
 	if err := v.connectDoctor(); err != nil {
 		return err
 	}
-	return ask(v.home.Doctor)
+	return ask(v.Home.Doctor)
 }
 
-// checkAccess verifies that an external broker answers, accepts the directory's system credential, and is recent enough.
-func (v *servers) checkAccess() error {
-	if !v.external() {
+// CheckAccess verifies that an external broker answers, accepts the directory's system credential, and is recent enough.
+func (v *Servers) CheckAccess() error {
+	if !v.External() {
 		return nil
 	}
-	if err := requireRole(v.contract, contract.RolePushClaims); err != nil && v.req.Creds == "" {
+	if err := record.RequireRole(v.Contract, contract.RolePushClaims); err != nil && v.Req.Creds == "" {
 		return err
 	}
 	if err := v.connectSystem(); err != nil {
 		return err
 	}
-	return connect.CheckVersion(v.home.Pusher.ConnectedServerVersion(), v.contract.Broker.Floor)
+	return connect.CheckVersion(v.Home.Pusher.ConnectedServerVersion(), v.Contract.Broker.Floor)
 }
 
-// maxPayload returns the largest message that the servers accept, or 0 if no server was reached.
-func (v *servers) maxPayload() int {
+// MaxPayload returns the largest message that the servers accept, or 0 if no server was reached.
+func (v *Servers) MaxPayload() int {
 	switch {
-	case v.home.Pusher != nil:
-		return v.home.MaxPayload()
-	case v.broker != nil:
-		return v.dir.ConfigOptions().MaxPayload
+	case v.Home.Pusher != nil:
+		return v.Home.MaxPayload()
+	case v.Broker != nil:
+		return v.Dir.ConfigOptions().MaxPayload
 	}
 	return 0
 }
 
-// examined returns the names of the servers that have passed the doctor.
-func (v *servers) examined() []string {
-	return slice.Map(cmp.Or(v.fitness, &Fitness{}).servers, func(s doctor.ReportServer) string { return s.Name })
+// Examined returns the names of the servers that have passed the doctor.
+func (v *Servers) Examined() []string {
+	return slice.Map(cmp.Or(v.Fitness, &Fitness{}).servers, func(s doctor.ReportServer) string { return s.Name })
 }
 
-// told returns the names of the external servers that enforce the accounts. For a command that changes no account, they are those that it
+// Told returns the names of the external servers that enforce the accounts. For a command that changes no account, they are those that it
 // worked with.
-func (v *servers) told() []string {
+func (v *Servers) Told() []string {
 	switch {
-	case !v.external() || v.dialer == nil:
+	case !v.External() || v.Dialer == nil:
 		return nil
-	case len(v.proof.Servers) > 0:
-		return v.proof.Servers
-	case v.set != nil:
-		return sorted.Set(sorted.Values(v.set.Names()))
+	case len(v.Proof.Servers) > 0:
+		return v.Proof.Servers
+	case v.Set != nil:
+		return sorted.Set(sorted.Values(v.Set.Names()))
 	}
-	return sorted.Set(v.examined(), sorted.Values(v.reached)) // without the doctor, only directly connected servers are known
+	return sorted.Set(v.Examined(), sorted.Values(v.reached)) // without the doctor, only directly connected servers are known
 }
 
-// memberURLs returns the named URLs, without those of servers that have logins of their own.
-func (v *servers) memberURLs() []string {
-	return slices.DeleteFunc(strings.Split(v.url, ","), func(url string) bool { return v.set != nil && v.set.IsStranger(url) })
+// MemberURLs returns the named URLs, without those of servers that have logins of their own.
+func (v *Servers) MemberURLs() []string {
+	return slices.DeleteFunc(strings.Split(v.Url, ","), func(url string) bool { return v.Set != nil && v.Set.IsStranger(url) })
 }

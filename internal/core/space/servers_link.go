@@ -19,42 +19,43 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // link connects the writer to the servers of the named broker that answer at once.
-func (v *servers) link() error {
+func (v *Servers) link() error {
 	switch {
-	case v.writer.Links != nil || v.alone:
+	case v.writer.Links != nil || v.Alone:
 		return nil
-	case v.broker != nil:
-		v.writer.Links = []*accounts.Link{{Local: v.broker}}
+	case v.Broker != nil:
+		v.writer.Links = []*accounts.Link{{Local: v.Broker}}
 		return nil
 	}
 	config, err := v.config()
 	if err := cmp.Or(err, v.connectSystem()); err != nil {
 		return err
 	}
-	v.home.URL = v.url
-	v.home.Listener = v.listener
+	v.Home.URL = v.Url
+	v.Home.Listener = v.listener
 	if err = v.connectDoctor(); err == nil {
-		v.set, err = brokers.Open(v.env.Context, config, &v.home)
+		v.Set, err = brokers.Open(v.Env.Context, config, &v.Home)
 	}
-	excused := config.Roll.Stated.Skip || requireRole(v.contract, contract.RoleDoctor) != nil
+	excused := config.Roll.Stated.Skip || record.RequireRole(v.Contract, contract.RoleDoctor) != nil
 	switch {
 	case err == nil:
-		if err := v.checkCounted(&v.home); err != nil {
+		if err := v.checkCounted(&v.Home); err != nil {
 			return err
 		}
-		v.writer.Links = v.set.Links()
+		v.writer.Links = v.Set.Links()
 	case v.strict || !excused:
 		return err
 	default: // only the resolvers' answers are the proof
-		if v.home.Doctor != nil {
-			v.home.Doctor.Close()
-			v.home.Doctor = nil
+		if v.Home.Doctor != nil {
+			v.Home.Doctor.Close()
+			v.Home.Doctor = nil
 		}
-		v.writer.Links = []*accounts.Link{&v.home}
+		v.writer.Links = []*accounts.Link{&v.Home}
 	}
 	return nil
 }
@@ -68,19 +69,19 @@ func KnownBrokers(d *keydir.Dir, req Request) (brokers.Config, error) {
 	return brokers.Config{Roll: roll, Recorded: slice.Map(known.Servers, func(s keydir.Server) string { return s.Address })}, err
 }
 
-func (v *servers) config() (brokers.Config, error) {
-	c, err := KnownBrokers(v.dir, v.req)
-	if fit := v.req.Fit; fit != nil {
+func (v *Servers) config() (brokers.Config, error) {
+	c, err := KnownBrokers(v.Dir, v.Req)
+	if fit := v.Req.Fit; fit != nil {
 		c.Roll.Stated.Servers = fit.Servers
 		c.Roll.Stated.Clusters = fit.Cluster
 		c.Roll.Stated.Skip = fit.SkipDoctor != "" && !v.strict
 	}
-	c.URLs = strings.Split(v.url, ",")
+	c.URLs = strings.Split(v.Url, ",")
 	c.Dial = v.linkTo
-	c.Timeout = v.timeout
-	c.Now = v.env.Now
-	if b := v.env.batch; b != nil {
-		c.Cached = b.greeted.get
+	c.Timeout = v.Timeout
+	c.Now = v.Env.Now
+	if b := v.Env.batch; b != nil {
+		c.Cached = b.greeted.Get
 	}
 	return c, err
 }
@@ -90,10 +91,10 @@ func (r Request) forgetCommand(name string) string {
 }
 
 // linkTo connects to another broker of the directory.
-func (v *servers) linkTo(url string) (l *accounts.Link, err error) {
+func (v *Servers) linkTo(url string) (l *accounts.Link, err error) {
 	d := v.at(url)
 	l = &accounts.Link{URL: url, Listener: d.listener}
-	if l.Pusher, err = d.pusher(v.req.Creds); err == nil {
+	if l.Pusher, err = d.pusher(v.Req.Creds); err == nil {
 		l.Doctor, err = d.system(contract.RoleDoctor)
 	}
 	if err != nil {
@@ -103,7 +104,7 @@ func (v *servers) linkTo(url string) (l *accounts.Link, err error) {
 }
 
 // checkCounted refuses servers on which a change would go wrong. An untrusted key stops a revocation only after it is recorded.
-func (v *servers) checkCounted(l *accounts.Link) error {
+func (v *Servers) checkCounted(l *accounts.Link) error {
 	c := l.Census
 	for _, s := range c.Members() {
 		if err := checkClock(s.Name, s.Ahead); err != nil && v.strict {
@@ -113,19 +114,19 @@ func (v *servers) checkCounted(l *accounts.Link) error {
 	if err := v.learnKeys(c.Connected.Operators); err != nil || v.urgent || v.rekeys {
 		return err
 	}
-	return v.withRemedy(l.CheckTrusts("", v.dir.SignerKey()))
+	return v.WithRemedy(l.CheckTrusts("", v.Dir.SignerKey()))
 }
 
-func (v *servers) learnKeys(operators []*jwt.OperatorClaims) error {
+func (v *Servers) learnKeys(operators []*jwt.OperatorClaims) error {
 	learn := func() bool {
-		return slices.ContainsFunc(operators, func(op *jwt.OperatorClaims) bool { return keydir.LearnKeys(v.dir, op) })
+		return slices.ContainsFunc(operators, func(op *jwt.OperatorClaims) bool { return keydir.LearnKeys(v.Dir, op) })
 	}
-	if !learn() || v.req.PlanOnly || v.writer.Detached {
+	if !learn() || v.Req.PlanOnly || v.writer.Detached {
 		return nil
 	}
-	err := v.writer.Update(v.env.Context, func(accounts.Record) error {
+	err := v.writer.Update(v.Env.Context, func(accounts.Record) error {
 		learn() // the lock may have read the directory again
-		return keydir.KeepKeys(v.dir)
+		return keydir.KeepKeys(v.Dir)
 	})
 	if v.urgent && errors.Is(err, keydir.ErrLocked) {
 		v.writer.Detached = true
@@ -134,60 +135,60 @@ func (v *servers) learnKeys(operators []*jwt.OperatorClaims) error {
 	return err
 }
 
-// linkAll is link for every broker of the directory that runs. It waits for servers that may still answer.
-func (v *servers) linkAll() error { return v.search(nil, nil) }
+// LinkAll is link for every broker of the directory that runs. It waits for servers that may still answer.
+func (v *Servers) LinkAll() error { return v.search(nil, nil) }
 
 // search is linkAll with the callbacks of a [brokers.Search].
-func (v *servers) search(found func() error, waiting func(error)) error {
-	if err := v.link(); err != nil || v.searched || v.set == nil {
+func (v *Servers) search(found func() error, waiting func(error)) error {
+	if err := v.link(); err != nil || v.searched || v.Set == nil {
 		return err
 	}
 	v.searched = true
-	o := brokers.Search{Until: time.Now().Add(v.timeout), Waiting: waiting, Found: func() error {
-		v.writer.Links = v.set.Links()
+	o := brokers.Search{Until: time.Now().Add(v.Timeout), Waiting: waiting, Found: func() error {
+		v.writer.Links = v.Set.Links()
 		v.writer.Forget()
 		switch {
 		case found != nil:
 			return found()
 		case v.strict && !v.urgent:
-			return cmp.Or(slice.Map(v.set.Links(), v.checkCounted)...)
+			return cmp.Or(slice.Map(v.Set.Links(), v.checkCounted)...)
 		}
 		return nil
 	}}
-	switch limit := retry.Limit(v.env.Context, v.timeout); {
-	case v.urgent && v.req.PlanOnly:
+	switch limit := retry.Limit(v.Env.Context, v.Timeout); {
+	case v.urgent && v.Req.PlanOnly:
 		o.Until = time.Now()
 	case v.urgent:
-		o.Until = v.began.Add(v.timeout)
-	case v.strict || v.req.Patient:
+		o.Until = v.began.Add(v.Timeout)
+	case v.strict || v.Req.Patient:
 		o.Forming = time.Now().Add(limit)
-		if census.Forming(v.home.Census.Servers, v.set.Roll().Stated.Servers) {
-			defer retry.Announce(v.env.Context, awaitedCluster, limit.Round(time.Second))()
+		if census.Forming(v.Home.Census.Servers, v.Set.Roll().Stated.Servers) {
+			defer retry.Announce(v.Env.Context, awaitedCluster, limit.Round(time.Second))()
 		}
 	}
-	return v.set.Complete(v.env.Context, o)
+	return v.Set.Complete(v.Env.Context, o)
 }
 
-// missed returns why some server may lack the accounts, or nil if each is accounted for.
-func (v *servers) missed() error {
-	if v.set == nil {
-		return v.proof.Lost
+// Missed returns why some server may lack the accounts, or nil if each is accounted for.
+func (v *Servers) Missed() error {
+	if v.Set == nil {
+		return v.Proof.Lost
 	}
-	if err := v.linkAll(); err != nil {
+	if err := v.LinkAll(); err != nil {
 		return err
 	}
-	coverage := v.set.Roll().Call()
+	coverage := v.Set.Roll().Call()
 	for _, note := range coverage.Notes {
-		v.say("note: " + note)
+		v.Say("note: " + note)
 	}
-	if len(coverage.Gaps) > 0 && !v.req.PlanOnly { // the next run must miss a leaf node even if that has left by then
+	if len(coverage.Gaps) > 0 && !v.Req.PlanOnly { // the next run must miss a leaf node even if that has left by then
 		_ = v.remember("") // this run fails anyway
 	}
-	return cmp.Or(coverage.Err(), v.proof.Lost)
+	return cmp.Or(coverage.Err(), v.Proof.Lost)
 }
 
 // Unproven returns why some servers may have been missed, or nil if all are known to have answered.
-func (s *Space) Unproven() error { return s.servers.missed() }
+func (s *Space) Unproven() error { return s.Servers.Missed() }
 
 // OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It describes their outdated accounts, and
 // returns the findings about their issuers.
@@ -207,31 +208,31 @@ func OthersBehind(env *Env, req Request, linked bool) (lines []string, issuers [
 		return nil, nil, err
 	}
 	defer s.Close()
-	if err := s.servers.linkAll(); err != nil || s.servers.set == nil {
+	if err := s.Servers.LinkAll(); err != nil || s.Servers.Set == nil {
 		return nil, nil, err
 	}
-	lines, err = s.servers.behind()
-	issuers, unseen := s.servers.issuersBeyond()
-	coverage := s.servers.set.Roll().Call()
+	lines, err = s.Servers.behind()
+	issuers, unseen := s.Servers.issuersBeyond()
+	coverage := s.Servers.Set.Roll().Call()
 	coverage.Gaps = slice.Filter(coverage.Gaps, func(g census.Gap) bool { return g.Kind != census.Silent }) // those are D001's
 	return lines, issuers, cmp.Or(err, unseen, coverage.Err())
 }
 
-func (v *servers) behind() (lines []string, err error) {
+func (v *Servers) behind() (lines []string, err error) {
 	own, err := v.writer.InOrder()
 	if err != nil {
 		return nil, err
 	}
-	if !v.dir.Guest() {
-		own = append(own, v.dir.System())
+	if !v.Dir.Guest() {
+		own = append(own, v.Dir.System())
 	}
-	if err := v.checkAdmitted(); err != nil {
+	if err := v.CheckAdmitted(); err != nil {
 		return nil, err
 	}
-	for _, l := range v.set.Links()[1:] {
+	for _, l := range v.Set.Links()[1:] {
 		names := strings.Join(sorted.Set(sorted.Values(l.Servers)), ", ")
 		for _, a := range own {
-			held, err := l.Read(v.env.Context, a.Public)
+			held, err := l.Read(v.Env.Context, a.Public)
 			if err != nil {
 				return lines, err
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
@@ -23,15 +24,15 @@ const (
 	byConfig  = "broker config"
 )
 
-// record stores what a later command must know, so that it notices when its change would miss a server.
-func (v *servers) record() error { return v.remember(v.req.Server) }
+// Record stores what a later command must know, so that it notices when its change would miss a server.
+func (v *Servers) Record() error { return v.remember(v.Req.Server) }
 
 // remember is record with these URLs in place of those of --server.
-func (v *servers) remember(urls string) error {
+func (v *Servers) remember(urls string) error {
 	if v.writer.Detached {
 		return nil
 	}
-	known, err := keydir.KnownTo(v.dir)
+	known, err := keydir.KnownTo(v.Dir)
 	if err != nil {
 		return err
 	}
@@ -40,14 +41,14 @@ func (v *servers) remember(urls string) error {
 		return err
 	}
 	edit := func(k *keydir.Known) {
-		forget(k, v.req.forget...)
-		k.Memory = k.Declare(v.req.ownLogins...)
+		forget(k, v.Req.forget...)
+		k.Memory = k.Declare(v.Req.ownLogins...)
 		k.Servers = slice.AppendNew(k.Servers, fresh...)
-		if o := v.req.operator; o != nil && o.Store != "" {
+		if o := v.Req.operator; o != nil && o.Store != "" {
 			k.Stores = slice.AppendNew(k.Stores, o.Store)
 		}
 		if v.searched {
-			roll := v.set.Roll()
+			roll := v.Set.Roll()
 			roll.Memory = k.Memory
 			k.Memory = roll.Remembered()
 		}
@@ -57,11 +58,11 @@ func (v *servers) remember(urls string) error {
 	if fmt.Sprint(known) == before {
 		return nil
 	}
-	return v.writer.Update(v.env.Context, func(accounts.Record) error { return keydir.EditKnown(v.dir, edit) })
+	return v.writer.Update(v.Env.Context, func(accounts.Record) error { return keydir.EditKnown(v.Dir, edit) })
 }
 
 // unrecorded returns the new ones among some addresses. A broker that runs on the directory itself needs no record.
-func (v *servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Server, err error) {
+func (v *Servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Server, err error) {
 	for url := range strings.SplitSeq(connect.Redacted(urls), ",") {
 		server := keydir.Server{Address: servermemory.Address(url), By: contacted}
 		if url != "" && !slices.Contains(known.Servers, server) {
@@ -71,8 +72,8 @@ func (v *servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Se
 	if len(fresh) == 0 {
 		return nil, nil
 	}
-	running, err := v.dir.RunningBroker(v.env.Context)
-	onlyOne := len(v.told()) < 2 && len(v.set.Roll().Strangers) == 0
+	running, err := v.Dir.RunningBroker(v.Env.Context)
+	onlyOne := len(v.Told()) < 2 && len(v.Set.Roll().Strangers) == 0
 	if running != nil && onlyOne && v.reached[running.ServerID] != "" {
 		return nil, nil
 	}
@@ -82,27 +83,27 @@ func (v *servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Se
 	return fresh, err
 }
 
-// noteSilent names the servers that broker config was run for or that --server lists, and that have never answered. They may not exist, so
+// NoteSilent names the servers that broker config was run for or that --server lists, and that have never answered. They may not exist, so
 // they are no reason to fail.
-func (v *servers) noteSilent() error {
-	known, err := keydir.KnownTo(v.dir)
-	if err != nil || v.set == nil || v.req.stated.Servers > 0 || v.set.Roll().HasGaps() {
+func (v *Servers) NoteSilent() error {
+	known, err := keydir.KnownTo(v.Dir)
+	if err != nil || v.Set == nil || v.Req.stated.Servers > 0 || v.Set.Roll().HasGaps() {
 		return err
 	}
 	configured := slice.Filter(known.Servers, func(at keydir.Server) bool { return at.By == byConfig })
 	var silent []string
 	for _, addresses := range [][]string{
 		slice.Map(configured, func(at keydir.Server) string { return at.Address }),
-		slice.Map(strings.Split(v.url, ","), servermemory.Address),
+		slice.Map(strings.Split(v.Url, ","), servermemory.Address),
 	} {
-		if len(addresses) > len(v.proof.Servers) {
-			silent = sorted.Set(silent, slices.DeleteFunc(addresses, v.set.Greets))
+		if len(addresses) > len(v.Proof.Servers) {
+			silent = sorted.Set(silent, slices.DeleteFunc(addresses, v.Set.Greets))
 		}
 	}
 	for _, at := range silent {
 		if !slices.ContainsFunc(known.Seen, func(k census.Seen) bool { return k.Address == at }) {
-			fmt.Fprintf(v.env.Notes, "cotalctl: note: no server answers at %s; if one starts there, run this again, and otherwise %s\n",
-				at, v.req.forgetCommand(at))
+			fmt.Fprintf(v.Env.Notes, "cotalctl: note: no server answers at %s; if one starts there, run this again, and otherwise %s\n",
+				at, v.Req.forgetCommand(at))
 		}
 	}
 	return nil
@@ -110,7 +111,7 @@ func (v *servers) noteSilent() error {
 
 // RememberServers stores what a command that has opened no [Space] has found out.
 func RememberServers(env *Env, d *keydir.Dir, roll census.Roll) error {
-	return env.writerOf(d, "", recordWait).Update(env.Context, func(accounts.Record) error {
+	return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Record) error {
 		return keydir.EditKnown(d, func(k *keydir.Known) {
 			roll.Memory = k.Memory
 			k.Memory = roll.Remembered()
@@ -124,7 +125,7 @@ const recordWait = 2 * time.Second
 // RecordConfig records that a configuration was printed for a server with the given listen address and store.
 func RecordConfig(env *Env, dir, address, store string) error {
 	return Edit(env, dir, recordWait, func(d *keydir.Dir) error {
-		return env.writerOf(d, "", recordWait).Update(env.Context, func(accounts.Record) error {
+		return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Record) error {
 			return d.RecordServers(keydir.Server{Address: address, By: byConfig, Store: store})
 		})
 	})
@@ -135,7 +136,7 @@ func RecordConfig(env *Env, dir, address, store string) error {
 func Forget(env *Env, dir, name string, ownLogins bool) (removed []string, err error) {
 	d, err := keydir.OpenRecords(dir)
 	if errors.Is(err, keydir.ErrNotMade) {
-		return nil, NoDir(dir, keydir.ErrNotMade)
+		return nil, record.NoDir(dir, keydir.ErrNotMade)
 	} else if err != nil {
 		return nil, err
 	}
@@ -147,7 +148,7 @@ func Forget(env *Env, dir, name string, ownLogins bool) (removed []string, err e
 			k.Gone = gone
 		}
 	}
-	err = env.writerOf(d, "", 0).Update(env.Context, func(accounts.Record) error { return keydir.EditKnown(d, edit) })
+	err = WriterOf(env, d, "", 0).Update(env.Context, func(accounts.Record) error { return keydir.EditKnown(d, edit) })
 	return removed, err
 }
 

@@ -4,102 +4,52 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
 	"path/filepath"
 	"reflect"
-	"slices"
-	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
-	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
-	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Request says which space to work on, and where.
-type Request struct {
-	Dir  string
-	Name string // "" means the directory's only space
-	Choice
-	Settings map[string]string // values for the contract's settings, by name
-	Replicas int               // 0 means the recorded number, or 1
-	Limits   keydir.Limits     // zero fields default to the record, then to the contract
-	Shares   *bool             // nil keeps what the space has; a new one has them
-	Server   string            // URLs; "": the broker that runs on the directory, or else an embedded one
-	Timeout  time.Duration     // longest wait for a server
-	Options  []nats.Option     // added to every connection
-	Creds    string            // system credential for pushing claims; "": the directory's
-	PlanOnly bool              // nothing may change, not even the directory
-	Streams  bool              // the command needs the servers' streams, so it cannot run offline
-	Offline  bool              // change only the directory, although it has external servers
-	Restart  bool              // an offline change needs a server restart; it cannot be pushed later
-	Fit      *FitRequest       // if set, the doctor runs first
-	CutFrom  string            // the old contract in a cutover
-	Unread   bool              // continue even if the contract fails to load
-	Patient  bool              // wait for a cluster that is forming, whatever the purpose
-	Shared   bool              // the directory is a shared state, so the path of its contract may be that of another machine
-	Detached bool              // another run may be changing the directory elsewhere, so a revocation is only added beside its records
-	Away     bool              // continue even if the space is away
-
-	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
-	AskPlane func(values map[string]any) error
-
-	unplaced          bool          // see [Unplaced]
-	operator          *Operator     // see [Under]
-	stated            census.Stated // see [On]; Fit takes precedence
-	forget, ownLogins []string      // see [target.Request]
-}
-
-// Space is an open space: its directory, its contract and its broker. Each command keeps its own state in a separate type: see
-// accountUpdate, rotation, Rollout and importer.
+// Space is an open space: its records and contract, the lock of its directory, and the way to its servers. A command keeps its own state
+// in a type of its own.
 type Space struct {
-	env *Env
-	req Request
+	record.Loaded
+	Env      *Env
+	Request  Request
+	Servers  Servers
+	Recorded record.Record // space.yaml as it was read under the lock; Info is what the command wants it to be
 
-	name     string
-	dir      *keydir.Dir // nil when planning for a directory that does not exist yet
-	unlock   func()
-	unlocked bool   // the lock was released early, after the servers were recorded
-	recorded Record // as read under the lock
-	info     keydir.SpaceInfo
-	drawn    []nkeys.KeyPair // new signing keys, which Close wipes
-	planned  *keydir.Agent   // stands in for that of dir, while dir is nil
+	Was   string           // the contract that the record named before this run; "" for a new space, and unless it is being provisioned
+	Spare map[string]int64 // how far a restore may raise each account's limits on storage; nil on a cluster, which takes any limit
 
-	contract *contract.Contract
-	topology *contract.Topology
-	was      string            // the contract that the record named before this run; "" for a new space, and unless it is being provisioned
-	version  string            // of the contract, if the space stores it
-	texts    map[string][]byte // the files of that version; only while it is being provisioned
-	unread   bool              // the contract failed to load, see useWithoutContract
-
-	joined []provision.Action // what [Space.join] has changed in the system account, or would
-
-	spare map[string]int64 // how far a restore may raise each account's limits on storage; nil on a cluster, which takes any limit
-
-	servers       servers
+	ReleaseLock   func()
+	unlocked      bool               // the lock was released early, after the servers were recorded
+	drawn         []nkeys.KeyPair    // new signing keys, which Close wipes
+	planned       *keydir.Agent      // stands in for that of dir, while dir is nil
+	texts         map[string][]byte  // the files of that version; only while it is being provisioned
+	joined        []provision.Action // what [Space.Join] has changed in the system account, or would
 	session       *provision.Session
-	accountWriter *accounts.Writer // see [Space.writer]
+	accountWriter *accounts.Writer // see [Space.Writer]
 	logged        bool             // the doctor's result is in the log
 	restored      bool             // restoreMemory has run
 }
 
-// provisioned reports whether the space existed before this run.
-func (s *Space) provisioned() bool { return s.was != "" }
+// Provisioned reports whether the space existed before this run.
+func (s *Space) Provisioned() bool { return s.Was != "" }
 
 // newSigningKey generates a key that must be a file, whatever the directory says. It is wiped when the space is closed.
 func (s *Space) newSigningKey() (key nkeys.KeyPair, public string, err error) {
-	if key, public, err = keydir.NewSigningKey(s.env.Rand); err == nil {
+	if key, public, err = keydir.NewSigningKey(s.Env.Rand); err == nil {
 		s.drawn = append(s.drawn, key)
 	}
 	return key, public, err
@@ -110,12 +60,12 @@ func (s *Space) Close() {
 	if s.session != nil {
 		s.session.Close()
 	}
-	s.servers.close()
-	if s.dir != nil {
-		s.env.WarnCopied(s.dir, s.name)
+	s.Servers.Close()
+	if s.Dir != nil {
+		s.Env.WarnCopied(s.Dir, s.Name)
 	}
-	if s.unlock != nil {
-		s.unlock()
+	if s.ReleaseLock != nil {
+		s.ReleaseLock()
 	}
 	for _, key := range s.drawn {
 		key.Wipe()
@@ -123,132 +73,116 @@ func (s *Space) Close() {
 }
 
 // resolve loads the contract, and merges the request into the space's record.
-func (s *Space) resolve(recorded Record) (err error) {
-	if recorded.applied() && s.req.Contract != "" {
-		return exit.Refused(fmt.Errorf("space %s is managed by cotalctl apply", s.name), "change it with cotalctl apply FILE")
+func (s *Space) resolve(recorded record.Record) (err error) {
+	if record.ManagedByApply(recorded) && s.Request.Contract != "" {
+		return exit.Refused(fmt.Errorf("space %s is managed by cotalctl apply", s.Name), "change it with cotalctl apply FILE")
 	}
-	if recorded, err = inCopy(recorded); err != nil {
+	if recorded, err = record.WithCurrentPath(recorded); err != nil {
 		return err
 	}
-	if s.contract, s.topology, err = s.env.load(s.req.Choice, recorded); err != nil {
+	if s.Contract, s.Topology, err = s.Env.load(s.Request.Choice, recorded); err != nil {
 		return err
 	}
-	if s.req.Contract != "" && contract.EnvironmentOf(s.contract) != "" {
-		return exit.Usage(fmt.Errorf("policy %s has environments, which only apply can set up", s.contract.Name),
-			"run cotalctl apply "+show.Arg(s.req.Contract)+" --env "+contract.EnvironmentOf(s.contract))
+	if s.Request.Contract != "" && contract.EnvironmentOf(s.Contract) != "" {
+		return exit.Usage(fmt.Errorf("policy %s has environments, which only apply can set up", s.Contract.Name),
+			"run cotalctl apply "+show.Arg(s.Request.Contract)+" --env "+contract.EnvironmentOf(s.Contract))
 	}
-	if err := errors.Join(CheckName(s.contract, s.name), requireRole(s.contract, contract.RoleProvision)); err != nil {
+	if err := errors.Join(record.CheckName(s.Contract, s.Name), record.RequireRole(s.Contract, contract.RoleProvision)); err != nil {
 		return err
 	}
-	if err := keydir.CheckTwins(s.req.Dir, s.name, s.topology.Accounts[1:]...); err != nil {
+	if err := keydir.CheckTwins(s.Request.Dir, s.Name, s.Topology.Accounts[1:]...); err != nil {
 		return err
 	}
-	s.was = recorded.Contract
-	if s.info, err = s.record(recorded); err != nil || !filepath.IsAbs(s.info.Contract) {
+	s.Was = recorded.Contract
+	if s.Info, err = s.nextRecord(recorded); err != nil || !filepath.IsAbs(s.Info.Contract) {
 		return err
 	}
 	var policy bool
-	if s.texts, policy = contractTexts(Record{s.info, recorded.Dir, s.name}.orStored().Contract); len(s.texts) > 0 {
-		s.version = keydir.ContractVersion(s.texts, policy)
+	if s.texts, policy = record.ContractFiles(record.OrStored(record.Record{s.Info, recorded.Dir, s.Name}).Contract); len(s.texts) > 0 {
+		s.Version = keydir.ContractVersion(s.texts, policy)
 	}
 	return nil
 }
 
 // prepare makes the directory if it is missing, locks it and connects.
 func (s *Space) prepare() error {
-	before, err := Recorded(s.req.Dir, s.name)
+	before, err := record.Read(s.Request.Dir, s.Name)
 	if err != nil {
 		return err
 	}
-	digest := s.req.digest(before)
+	digest := record.Digest(s.Request.Choice, before)
 	if err := s.resolve(before); err != nil { // a wrong request must not make a directory
 		return err
 	}
-	if err := target.InTurn(s.rehearse, s.join, s.openDir); err != nil {
+	if err := target.InTurn(s.rehearse, s.Join, s.OpenDir); err != nil {
 		return err
 	}
-	if s.dir == nil {
-		s.session = s.space().Open() // a session can plan without a broker
+	if s.Dir == nil {
+		s.session = s.Stores().Open() // a session can plan without a broker
 		return nil
 	}
-	if !reflect.DeepEqual(s.recorded, before) || s.req.digest(s.recorded) != digest { // another command had the lock first
-		if err := s.resolve(s.recorded); err != nil {
+	if !reflect.DeepEqual(s.Recorded, before) || record.Digest(s.Request.Choice, s.Recorded) != digest { // another command had the lock first
+		if err := s.resolve(s.Recorded); err != nil {
 			return err
 		}
 	}
-	return target.InTurn(s.start, s.checkFitness, s.servers.checkAccess)
+	return target.InTurn(s.Start, s.CheckFitness, s.Servers.CheckAccess)
 }
 
 // loadRecorded locks a space, and then reads its record and its contract. The accounts are rebuilt from both, so an earlier reading would
 // undo the changes of a command that had the lock meanwhile.
 func (s *Space) loadRecorded() error {
-	d, rec, err := OpenRecorded(s.req.Dir, s.req.Name)
+	d, rec, err := record.Open(s.Request.Dir, s.Request.Name)
 	if err != nil {
 		return err
 	}
-	s.dir = d
-	s.name = rec.Space
-	if err := s.lock(); err != nil {
+	s.Dir = d
+	s.Name = rec.Space
+	if err := s.Lock(); err != nil {
 		return err
 	}
-	if s.recorded.Contract == "" { // another command has dropped the space
-		return noSpace(s.req.Dir, s.name, nil)
+	if s.Recorded.Contract == "" { // another command has dropped the space
+		return record.NoSpace(s.Request.Dir, s.Name, nil)
 	}
-	s.info = s.recorded.SpaceInfo
-	s.contract, s.topology, s.version, err = s.env.loadProvisioned(s.req.Choice, s.recorded)
-	if err != nil && s.req.Unread {
+	s.Info = s.Recorded.SpaceInfo
+	s.Contract, s.Topology, s.Version, err = LoadProvisioned(s.Env, s.Request.Choice, s.Recorded)
+	if err != nil && s.Request.Unread {
 		return s.useWithoutContract(err)
 	}
 	return err
 }
 
-func (s *Space) openDir() error {
+func (s *Space) OpenDir() error {
 	var err error
-	if s.env.batch.holds() {
-		return s.lock()
+	if s.Env.batch.Holds() {
+		return s.Lock()
 	}
-	if s.req.PlanOnly {
-		if s.dir, err = keydir.Open(s.req.Dir); errors.Is(err, keydir.ErrNotMade) && isVacant(s.req.Dir) {
-			s.dir = nil
+	if s.Request.PlanOnly {
+		if s.Dir, err = keydir.Open(s.Request.Dir); errors.Is(err, keydir.ErrNotMade) && record.IsVacant(s.Request.Dir) {
+			s.Dir = nil
 			return nil
 		}
 	} else {
-		ctx, cancel := context.WithTimeout(s.env.Context, retry.Limit(s.env.Context, s.req.Timeout))
-		s.dir, _, err = keydir.Ensure(ctx, s.req.Dir, s.dirOptions())
+		ctx, cancel := context.WithTimeout(s.Env.Context, retry.Limit(s.Env.Context, s.Request.Timeout))
+		s.Dir, _, err = keydir.Ensure(ctx, s.Request.Dir, s.dirOptions())
 		cancel()
 	}
 	if err != nil {
 		return err
 	}
-	return s.lock()
+	return s.Lock()
 }
 
 func (s *Space) dirOptions() keydir.Options {
-	return s.env.offer.In(keydir.Options{Now: s.env.Now(), Rand: s.env.Rand, OnWrite: s.env.Wrote,
-		MintSystem: s.env.MintSystem(s.contract, s.topology, s.name)})
+	return s.Env.offer.In(keydir.Options{Now: s.Env.Now(), Rand: s.Env.Rand, OnWrite: s.Env.Wrote,
+		MintSystem: s.Env.MintSystem(s.Contract, s.Topology, s.Name)})
 }
 
-// isVacant reports whether dir is missing, or has only what a failed first run leaves.
-func isVacant(dir string) bool {
-	entries, err := source.ReadDir(dir)
-	return errors.Is(err, fs.ErrNotExist) || err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !keydir.IsLock(e.Name()) })
-}
-
-// space describes s for package provision.
-func (s *Space) space() *provision.Space {
-	settings := map[string]string{}
-	for name, value := range s.info.Settings {
-		if choice := s.contract.Settings[name]; choice != nil {
-			maps.Copy(settings, choice.Values[value])
-		}
-	}
-	sp := &provision.Space{Contract: Limited(s.contract, s.info), Topology: s.topology, Name: s.name, Settings: settings,
-		Replicas: s.info.Replicas}
-	if !s.applied() { // apply has never run here, so provision made the policy's unmarked consumers
-		sp.MadeUnmarked = func(string, resources.Config) bool { return true }
-	}
-	if s.servers.dialer != nil {
-		sp.Connect = s.servers.connectAccount
+// Stores describes the space's streams and consumers for package provision, with the way to connect to them.
+func (s *Space) Stores() *provision.Space {
+	sp := s.ForProvision()
+	if s.Servers.Dialer != nil {
+		sp.Connect = s.Servers.connectAccount
 	}
 	return sp
 }

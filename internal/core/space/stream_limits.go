@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/nats-io/nats.go"
@@ -12,68 +11,30 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
-	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// adjustable reports whether a space may set a stream's max_bytes. The contract says so with when-full, or by setting both max_bytes and
-// max_age and protecting neither.
-func adjustable(r *contract.Resource) bool {
-	open := func(key string) bool {
-		limit, _ := r.Config[key].(int64)
-		return limit > 0 && !slices.Contains(r.Protect, key)
-	}
-	return r.WhenFull != "" || r.Update && !r.Bucket && open("max_bytes") && open("max_age")
-}
-
-// Limited returns the contract with a space's stream limits applied.
-func Limited(c *contract.Contract, info keydir.SpaceInfo) *contract.Contract {
-	l := info.Limits
-	if l == (keydir.Limits{}) {
-		return c
-	}
-	out := *c
-	out.Resources = maps.Clone(c.Resources)
-	for id, r := range c.Resources {
-		if adjustable(r) {
-			own := *r
-			own.Config = maps.Clone(r.Config)
-			if byPlane := trimmed(r) && info.Plane && info.Shares; !byPlane {
-				own.Config["max_bytes"] = cmp.Or(l.MaxBytes, r.Config["max_bytes"].(int64))
-			}
-			if r.WhenFull != contract.RefuseNew {
-				own.Config["max_age"] = cmp.Or(int64(l.MaxAge), r.Config["max_age"].(int64))
-			} else if l.MaxBytes != 0 {
-				own.Config["discard"] = "new"
-			}
-			out.Resources[id] = &own
-		}
-	}
-	return &out
-}
-
 // limits merges the requested limits into the recorded ones.
-func (s *Space) limits(old Record) (keydir.Limits, error) {
-	asked := s.req.Limits
-	if asked != (keydir.Limits{}) && (old.applied() || !slices.ContainsFunc(sorted.Values(s.contract.Resources), adjustable)) {
-		return asked, exit.Usage(fmt.Errorf("contract %s has no stream with a configurable size and age", s.contract.Name),
+func (s *Space) limits(old record.Record) (keydir.Limits, error) {
+	asked := s.Request.Limits
+	if asked != (keydir.Limits{}) && (record.ManagedByApply(old) || !slices.ContainsFunc(sorted.Values(s.Contract.Resources), record.Adjustable)) {
+		return asked, exit.Usage(fmt.Errorf("contract %s has no stream with a configurable size and age", s.Contract.Name),
 			"leave out --max-bytes and --max-age")
 	}
 	return keydir.Limits{MaxBytes: cmp.Or(asked.MaxBytes, old.Limits.MaxBytes), MaxAge: cmp.Or(asked.MaxAge, old.Limits.MaxAge)}, nil
 }
 
-func trimmed(r *contract.Resource) bool { return r.WhenFull == contract.Trim }
-
 func (s *Space) canShare() bool {
-	return slices.ContainsFunc(sorted.Values(s.contract.Resources), trimmed)
+	return slices.ContainsFunc(sorted.Values(s.Contract.Resources), record.Trimmed)
 }
 
 // shares reports whether the space has shares after the request. An existing space gets them only on request, because they can drop history.
-func (s *Space) shares(old Record) (bool, error) {
-	switch asked := s.req.Shares; {
+func (s *Space) shares(old record.Record) (bool, error) {
+	switch asked := s.Request.Shares; {
 	case asked != nil && !s.canShare():
-		return false, exit.Usage(fmt.Errorf("contract %s has no stream that senders share", s.contract.Name), "leave out --shares")
+		return false, exit.Usage(fmt.Errorf("contract %s has no stream that senders share", s.Contract.Name), "leave out --shares")
 	case asked != nil:
 		return *asked, nil
 	}
@@ -82,16 +43,16 @@ func (s *Space) shares(old Record) (bool, error) {
 
 // sharesActions plans to give an existing space its shares, or to take them away.
 func (p *spacePlanner) sharesActions() []provision.Action {
-	if !p.provisioned() || p.info.Shares == p.recorded.Shares {
+	if !p.Provisioned() || p.Info.Shares == p.Recorded.Shares {
 		return nil
 	}
 	bound := "1 GiB, or to an eighth of the servers' storage if that is less"
-	if p.info.Limits.MaxBytes != 0 {
-		bound = textfmt.Size(p.info.Limits.MaxBytes)
+	if p.Info.Limits.MaxBytes != 0 {
+		bound = textfmt.Size(p.Info.Limits.MaxBytes)
 	}
 	diff := []string{"off -> on", "the plane bounds each stream of messages to " + bound,
 		"it drops messages of the largest senders from a stream that is too large already; cotalctl status shows the sizes"}
-	if !p.info.Shares {
+	if !p.Info.Shares {
 		diff = []string{"on -> off", "one member can fill the space"}
 	}
 	return []provision.Action{{Kind: provision.KindConfig, Name: "shares", Action: provision.Update, Diff: diff}}
@@ -100,12 +61,12 @@ func (p *spacePlanner) sharesActions() []provision.Action {
 // explainRoom adds the size that the space reserves to a broker's refusal for lack of room, if --max-bytes changes that size.
 func (s *Space) explainRoom(err error) error {
 	unserved := errors.Is(err, nats.ErrNoResponders) // a server that starts without room leaves JetStream off for some accounts
-	if !provision.NoRoom(err) && !unserved || s.contract == nil {
+	if !provision.NoRoom(err) && !unserved || s.Contract == nil {
 		return err
 	}
 	var reserved int64
-	for _, r := range Limited(s.contract, s.info).Resources {
-		if size, _ := r.Config["max_bytes"].(int64); adjustable(r) {
+	for _, r := range record.Limited(s.Contract, s.Info).Resources {
+		if size, _ := r.Config["max_bytes"].(int64); record.Adjustable(r) {
 			reserved += max(0, size)
 		}
 	}
@@ -119,6 +80,6 @@ func (s *Space) explainRoom(err error) error {
 	if reserved%(1<<30) == 0 {
 		size = fmt.Sprintf("%dGiB", reserved>>30)
 	}
-	return exit.Failed(fmt.Errorf("space %s reserves %s for its messages, and the broker has no room for that: %w", s.name, size, err),
+	return exit.Failed(fmt.Errorf("space %s reserves %s for its messages, and the broker has no room for that: %w", s.Name, size, err),
 		"give a smaller --max-bytes, or make room: without max_file_store, a broker takes at most 3/4 of the free disk")
 }

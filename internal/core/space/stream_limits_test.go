@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -22,7 +23,7 @@ func TestNoRoomNamesTheSizeAndTheFlag(t *testing.T) {
 	t.Parallel()
 	env := &Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
 	folder := t.TempDir()
-	req := Request{Dir: filepath.Join(folder, ".cotal"), Name: "first", Timeout: natstest.Patience, Choice: Choice{Contract: "aep-0.1"},
+	req := Request{Dir: filepath.Join(folder, ".cotal"), Name: "first", Timeout: natstest.Patience, Choice: record.Choice{Contract: "aep-0.1"},
 		Limits: keydir.Limits{MaxBytes: 32 << 20}}
 	provisionSpace(t, env, req)
 	options := keydir.ServerOptions{Port: -1, Store: t.TempDir()}

@@ -13,11 +13,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// roleSubjects are the subjects that a role's system credential must be allowed to publish to.
-var roleSubjects = map[string][]string{
+// RoleSubjects are the subjects that a role's system credential must be allowed to publish to.
+var RoleSubjects = map[string][]string{
 	contract.RolePushClaims: {"$SYS.REQ.CLAIMS.UPDATE", "$SYS.REQ.ACCOUNT.X.CLAIMS.LOOKUP"},
 	contract.RoleDoctor:     {"$SYS.REQ.SERVER.PING.VARZ", "$SYS.REQ.SERVER.PING.STATSZ"},
 }
@@ -26,7 +27,7 @@ var roleSubjects = map[string][]string{
 // names. In that case any credential with the role's permissions is used.
 func SystemCreds(d *keydir.Dir, c *contract.Contract, role string) (string, error) {
 	path, err := d.Creds("", c.Roles[role])
-	if !errors.Is(err, keydir.ErrNotFound) || roleSubjects[role] == nil {
+	if !errors.Is(err, keydir.ErrNotFound) || RoleSubjects[role] == nil {
 		return path, err
 	}
 	name, other := credsForRole(d, role)
@@ -38,7 +39,7 @@ func SystemCreds(d *keydir.Dir, c *contract.Contract, role string) (string, erro
 
 // credsForRole returns the name of a system credential that has a role's permissions.
 func credsForRole(d *keydir.Dir, role string) (string, error) {
-	name, err := credsForSubjects(d, roleSubjects[role])
+	name, err := credsForSubjects(d, RoleSubjects[role])
 	if name == "" && err == nil {
 		err = fmt.Errorf("no system credential in %s has the permissions of the role %s", show.Path(d.Path()), role)
 	}
@@ -81,13 +82,13 @@ func credsForSubjects(d *keydir.Dir, subjects []string) (string, error) {
 	return "", nil
 }
 
-type systemMinter = func(keydir.SystemIssuer) (map[string][]byte, error)
+type SystemMinter = func(keydir.SystemIssuer) (map[string][]byte, error)
 
-// systemProfiles returns an order for each credential that a contract has in creds/, by profile name.
-func systemProfiles(c *contract.Contract, t *contract.Topology, space string) map[string]credential.Order {
+// SystemProfiles returns an order for each credential that a contract has in creds/, by profile name.
+func SystemProfiles(c *contract.Contract, t *contract.Topology, space string) map[string]credential.Order {
 	out := map[string]credential.Order{}
 	for _, p := range c.Profiles {
-		if mintedWithDirectory(c, t, p) {
+		if record.MintedWithDirectory(c, t, p) {
 			out[p.Name] = credential.Order{Contract: c, Topology: t, Profile: p, Input: compile.Input{Values: map[string]any{compile.SpaceParam: space}}}
 		}
 	}
@@ -95,11 +96,11 @@ func systemProfiles(c *contract.Contract, t *contract.Topology, space string) ma
 }
 
 // MintSystem returns the callback that mints the files of creds/ for a new directory. The seed of their signing key is then discarded.
-func (e *Env) MintSystem(c *contract.Contract, t *contract.Topology, space string) systemMinter {
-	return e.mintSystem(systemProfiles(c, t, space))
+func (e *Env) MintSystem(c *contract.Contract, t *contract.Topology, space string) SystemMinter {
+	return MintSystem(e, SystemProfiles(c, t, space))
 }
 
-func (e *Env) mintSystem(orders map[string]credential.Order) systemMinter {
+func MintSystem(e *Env, orders map[string]credential.Order) SystemMinter {
 	return func(sys keydir.SystemIssuer) (map[string][]byte, error) {
 		issuer, err := credential.IssuerFrom(sys.Key, sys.Account)
 		if err != nil {

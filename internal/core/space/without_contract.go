@@ -13,58 +13,58 @@ import (
 // checkAccountsDeclared keeps a command from missing an account because the contract's file is not the one that was provisioned. A revocation
 // then goes on without the contract.
 func (s *Space) checkAccountsDeclared() error {
-	stored, err := s.dir.AccountIDs(s.name)
-	if err != nil || s.unread {
+	stored, err := s.Dir.AccountIDs(s.Name)
+	if err != nil || s.WithoutContract {
 		return err
 	}
 	declared := map[string]bool{"": true, keydir.CalloutAccount: true}
-	for _, name := range s.topology.Accounts[1:] {
+	for _, name := range s.Topology.Accounts[1:] {
 		declared[name] = true
 	}
-	unmade := slices.DeleteFunc(slices.Clone(s.topology.Accounts[1:]), func(name string) bool { return slices.Contains(stored, name) })
+	unmade := slices.DeleteFunc(slices.Clone(s.Topology.Accounts[1:]), func(name string) bool { return slices.Contains(stored, name) })
 	missed := slices.DeleteFunc(stored, func(id string) bool { return declared[id] })
-	if s.applied() { // see [Rollout.keepAccounts]
-		s.keepEmpty(missed)
+	if s.ManagedByApply() { // see [Rollout.keepAccounts]
+		s.KeepEmpty(missed)
 		missed = nil
 	}
 	switch {
 	case len(missed) > 0:
-		err = fmt.Errorf("space %s has the account %s, which contract %s lacks", s.name, slices.Min(missed), s.contract.Name)
-	case len(unmade) > 0 && s.req.Unread: // other commands say themselves that it must be provisioned
-		err = fmt.Errorf("contract %s has the account %s, which space %s lacks", s.contract.Name, unmade[0], s.name)
+		err = fmt.Errorf("space %s has the account %s, which contract %s lacks", s.Name, slices.Min(missed), s.Contract.Name)
+	case len(unmade) > 0 && s.Request.Unread: // other commands say themselves that it must be provisioned
+		err = fmt.Errorf("contract %s has the account %s, which space %s lacks", s.Contract.Name, unmade[0], s.Name)
 	default:
 		return nil
 	}
-	if s.req.Unread {
+	if s.Request.Unread {
 		return s.useWithoutContract(err)
 	}
 	return exit.Refused(err, "use the version of the contract that was provisioned")
 }
 
-// keepEmpty adds accounts that were removed from the space's policy.
-func (s *Space) keepEmpty(accounts []string) {
-	s.contract = contract.WithEmptyAccounts(s.contract, accounts)
-	s.topology, _ = s.contract.Topology("")
+// KeepEmpty adds accounts that were removed from the space's policy.
+func (s *Space) KeepEmpty(accounts []string) {
+	s.Contract = contract.WithEmptyAccounts(s.Contract, accounts)
+	s.Topology, _ = s.Contract.Topology("")
 }
 
 // useWithoutContract lets a revocation proceed although the contract fails to load, for example because it is being edited. The accounts
 // are read from the directory and keep their current claims. System credentials are found by their permissions.
 func (s *Space) useWithoutContract(cause error) error {
-	ids, err := s.dir.AccountIDs(s.name)
+	ids, err := s.Dir.AccountIDs(s.Name)
 	if err != nil {
 		return err
 	}
-	ids = slices.DeleteFunc(ids, func(id string) bool { return s.info.Callout && id == keydir.CalloutAccount })
-	c := &contract.Contract{Name: s.info.Contract, Roles: map[string]string{}}
+	ids = slices.DeleteFunc(ids, func(id string) bool { return s.Info.Callout && id == keydir.CalloutAccount })
+	c := &contract.Contract{Name: s.Info.Contract, Roles: map[string]string{}}
 	slices.Sort(ids) // the first account sorts first, as "": its name in the contract is not recorded
-	t := &contract.Topology{Name: s.info.Topology, Accounts: ids}
-	for role := range roleSubjects {
-		if c.Roles[role], err = credsForRole(s.dir, role); err != nil {
+	t := &contract.Topology{Name: s.Info.Topology, Accounts: ids}
+	for role := range RoleSubjects {
+		if c.Roles[role], err = credsForRole(s.Dir, role); err != nil {
 			return exit.Failed(err, "fix the contract of the space")
 		}
 	}
-	s.contract, s.topology, s.unread = c, t, true
+	s.Contract, s.Topology, s.WithoutContract = c, t, true
 	reason, _, _ := strings.Cut(cause.Error(), "\n")
-	fmt.Fprintf(s.env.Notes, "cotalctl: note: the contract of space %s cannot be loaded, so nothing else in its accounts changes: %s\n", s.name, reason)
+	fmt.Fprintf(s.Env.Notes, "cotalctl: note: the contract of space %s cannot be loaded, so nothing else in its accounts changes: %s\n", s.Name, reason)
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
@@ -115,7 +115,7 @@ func (s *Session) reachable(ctx context.Context, coverage *Coverage) []Identity 
 func (s *Session) holderOf(c evict.Conn) Identity {
 	h := Identity{Kind: kindStatic, Account: s.accounts[c.Account], Profile: c.Tag("profile"), UserKey: c.UserKey,
 		Server: c.ServerName, ServerID: c.ServerID, CID: c.CID, IP: c.IP, Since: c.Start.UTC().Truncate(time.Second)}
-	h.OfPlane = slices.Contains(c.Tags, space.PlaneMark)
+	h.OfPlane = slices.Contains(c.Tags, servicehandle.PlaneMark)
 	if p := s.Rules.Contract.Profiles[h.Profile]; p != nil {
 		h.Name = login.UserName(p, c.Tags)
 	} else if !nkeys.IsValidPublicAccountKey(c.Account) {

@@ -23,6 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 )
@@ -151,7 +152,7 @@ func (s *Session) findProfile(d duty, userKey string, user *jwt.UserClaims) logi
 
 // mint makes a short-lived credential that stays in memory.
 func (s *Session) mint(profile, account string) ([]byte, error) {
-	minter, err := space.NewBriefMinter(s.Env, s.Dir, s.Rules.Space)
+	minter, err := minting.NewBriefMinter(s.Env, s.Dir, s.Rules.Space)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
@@ -87,7 +88,7 @@ func (s *Session) findAccounts() (err error) {
 	if s.Keys != nil && s.Keys.Space != s.Rules.Space {
 		return exit.Usage(fmt.Errorf("the keys are for space %s, and the logins for %s", s.Keys.Space, s.Rules.Space), "check --keys")
 	}
-	if s.dir, err = space.OpenIfMade(s.Dir); err != nil {
+	if s.dir, err = record.OpenIfMade(s.Dir); err != nil {
 		return err
 	}
 	for _, name := range s.Rules.Accounts() {

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -132,15 +132,15 @@ func (l *loader) contract(name source.Node, o Options) error {
 		r.Topology, _ = o.Loaded.Topology("")
 		return nil
 	}
-	if usual, _ := space.Recorded(o.Dir, o.Usual); o.Space == "" && usual.Contract != "" {
+	if usual, _ := record.Read(o.Dir, o.Usual); o.Space == "" && usual.Contract != "" {
 		o.Space = usual.Space
 	}
-	record, err := space.Recorded(o.Dir, cmp.Or(o.Space, r.Name))
+	rec, err := record.Read(o.Dir, cmp.Or(o.Space, r.Name))
 	switch {
 	case err != nil:
 		return err
-	case record.Contract != "":
-		o.Space = record.Space
+	case rec.Contract != "":
+		o.Space = rec.Space
 	case o.Contract == "" && slices.Contains(matrix.EmbeddedNames(), r.Name):
 		o.Contract = r.Name
 	case o.Contract == "":
@@ -149,18 +149,18 @@ func (l *loader) contract(name source.Node, o Options) error {
 		return l.report.Err()
 	}
 	if o.Provisioned && o.Contract == "" {
-		r.Files = append(r.Files, space.RecordFiles(record)...)
-		if filepath.IsAbs(record.Contract) {
-			if o.Contract, err = space.InForce(record); err != nil {
+		r.Files = append(r.Files, record.Files(rec)...)
+		if filepath.IsAbs(rec.Contract) {
+			if o.Contract, err = record.InForce(rec); err != nil {
 				return err
 			}
 		}
 	}
-	choice := space.Choice{Contract: o.Contract, Topology: o.Topology, Environment: o.Environment}
-	r.Contract, r.Topology, r.Space, err = choice.LoadFor(space.Place{Dir: o.Dir, Space: o.Space, Home: o.Home}, space.MayBeFree)
-	from := cmp.Or(o.Contract, record.Contract)
+	choice := record.Choice{Contract: o.Contract, Topology: o.Topology, Environment: o.Environment}
+	r.Contract, r.Topology, r.Space, err = choice.LoadFor(record.Place{Dir: o.Dir, Space: o.Space, Home: o.Home}, record.MayBeFree)
+	from := cmp.Or(o.Contract, rec.Contract)
 	if err == nil && !r.Contract.Policy {
-		login.OriginOf(r).Version.ID = space.VersionOf(from)
+		login.OriginOf(r).Version.ID = record.VersionOf(from)
 	}
 	if err != nil || slices.Contains(matrix.EmbeddedNames(), from) {
 		return err

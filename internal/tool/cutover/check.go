@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // NewSpace describes the new space. Only Now is required.
@@ -39,7 +39,7 @@ func (c *Cut) Check(estate *inventory.Estate, target NewSpace) (*Report, error) 
 	if r.Space, err = r.newSpace(target.Space); err != nil {
 		return nil, err
 	}
-	if err := space.CheckName(c.New, r.Space); err != nil {
+	if err := record.CheckName(c.New, r.Space); err != nil {
 		return nil, err
 	}
 	r.locate(target)

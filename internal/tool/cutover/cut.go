@@ -8,7 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // Locations of a credential, or of the whole cut, relative to the new space.
@@ -27,12 +27,12 @@ type Cut struct {
 }
 
 // Load finds the new contract: the one in choice; else the space's contract, if that is a successor of another; else the default.
-func Load(choice space.Choice, rec space.Record) (*Cut, error) {
+func Load(choice record.Choice, rec record.Record) (*Cut, error) {
 	name := cmp.Or(choice.Contract, rec.Contract, choice.Default)
-	next, _, err := space.Choice{Contract: choice.Contract, Default: choice.Default}.Load(rec)
+	next, _, err := record.Choice{Contract: choice.Contract, Default: choice.Default}.Load(rec)
 	if err == nil && next.Cutover == nil && choice.Contract == "" {
 		name = choice.Default
-		next, err = space.LoadContract(name)
+		next, err = record.LoadContract(name)
 	}
 	if err != nil {
 		return nil, err
@@ -44,6 +44,6 @@ func Load(choice space.Choice, rec space.Record) (*Cut, error) {
 	if rec.Contract != "" && !rec.Is(c.From) && !rec.Is(next.Name) {
 		return nil, exit.Usage(fmt.Errorf("space %s uses neither %s nor %s", rec.Space, c.From, next.Name), "name another with --space")
 	}
-	c.Old, err = space.LoadContract(c.From)
+	c.Old, err = record.LoadContract(c.From)
 	return c, err
 }

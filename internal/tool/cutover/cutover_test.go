@@ -16,13 +16,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/probe/sandbox"
 )
 
-func shipped() *Cut { return must.Get(Load(space.Choice{Default: "cotal-v0.5"}, space.Record{})) }
+func shipped() *Cut { return must.Get(Load(record.Choice{Default: "cotal-v0.5"}, record.Record{})) }
 
 // widest returns the subjects of all rows of a profile, widened to all identities by replacing everything from the first parameter on with
 // ">". A row without its own subject gets all of the server's subjects.

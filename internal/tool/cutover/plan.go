@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
@@ -71,7 +72,7 @@ type planner struct {
 	env                                    *space.Env
 	req                                    Request
 	dir                                    *keydir.Dir
-	old, next                              space.Record
+	old, next                              record.Record
 	issued                                 []keydir.Issued // the old credentials on record
 	plan                                   *Plan
 	delete, provision, revoke, mint, check *Step
@@ -80,16 +81,16 @@ type planner struct {
 const besideHint = "for a new space beside an old one: cotalctl cutover plan --space NEW --beside OLD"
 
 // openOld reads the record of the old space. If that space is missing, the error does not suggest creating it, as other commands do.
-func openOld(dir, name string) (*keydir.Dir, space.Record, error) {
-	if names, err := space.SpacesIn(dir); err == nil && len(names) > 0 && name != "" && !slices.Contains(names, name) {
-		return nil, space.Record{},
+func openOld(dir, name string) (*keydir.Dir, record.Record, error) {
+	if names, err := record.SpacesIn(dir); err == nil && len(names) > 0 && name != "" && !slices.Contains(names, name) {
+		return nil, record.Record{},
 			exit.Usage(fmt.Errorf("%s has no space %q, only %s", show.Path(dir), name, strings.Join(names, ", ")), besideHint)
 	}
-	return space.OpenRecorded(dir, name)
+	return record.Open(dir, name)
 }
 
 // Open loads the old and the new contract for a cutover in place. It works both before and after the cutover.
-func Open(choice space.Choice, dir, name string) (*Cut, space.Record, error) {
+func Open(choice record.Choice, dir, name string) (*Cut, record.Record, error) {
 	_, rec, err := openOld(dir, name)
 	if err != nil {
 		return nil, rec, err
@@ -134,7 +135,7 @@ func (p *planner) open() (err error) {
 		p.Cut, p.next, err = Open(p.req.Choice, p.req.Dir, p.old.Space)
 		return err
 	}
-	if p.next, err = space.Recorded(p.req.Dir, p.req.Name); err != nil {
+	if p.next, err = record.Read(p.req.Dir, p.req.Name); err != nil {
 		return err
 	}
 	if p.Cut, err = Load(p.req.Choice, p.next); err != nil {

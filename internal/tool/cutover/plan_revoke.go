@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
@@ -67,7 +68,7 @@ func (p *planner) isOld(i keydir.Issued) bool {
 // verify asks every server for the account JWT that it enforces.
 func (p *planner) verify(accounts []*keydir.Account) error {
 	req := p.req.Request
-	req.Name, req.Choice, req.PlanOnly = p.old.Space, space.Choice{}, true
+	req.Name, req.Choice, req.PlanOnly = p.old.Space, record.Choice{}, true
 	s, err := space.Open(p.env, req, space.ToEdit)
 	if err != nil {
 		return err

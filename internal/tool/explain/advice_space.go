@@ -16,7 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/explain/decision"
 	"github.com/cotalctl/cotalctl/internal/tool/input"
@@ -43,10 +44,10 @@ func (u *User) declared() *contract.Profile {
 
 // byPlane returns the principal whose credential only the plane issues, or "".
 func (u *User) byPlane() string {
-	if home := u.home(); home == nil || home.Plane == nil || u.declared() == nil || !space.Ledgered(u.declared()) {
+	if home := u.home(); home == nil || home.Plane == nil || u.declared() == nil || !record.Ledgered(u.declared()) {
 		return ""
 	}
-	return u.Tags[space.Principal]
+	return u.Tags[record.Principal]
 }
 
 // settings returns the user's parameters as --set takes them. whole is false if some are not known, or do not fit that flag.
@@ -78,7 +79,7 @@ func (u *User) settingsIn(recorded map[string]any) (values map[string]string, wh
 		if p.Name == compile.SpaceParam || p.IsUserKey || p.Default == contract.DefaultUserKey {
 			continue
 		}
-		text, fits := space.Setting(recorded[p.Name])
+		text, fits := minted.Setting(recorded[p.Name])
 		whole = whole && fits
 		if text = cmp.Or(text, u.Tags[p.Name]); text != "" {
 			values[p.Name] = text

@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/grantee"
 	"github.com/cotalctl/cotalctl/internal/core/audit/invariants"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/diff"
 	"github.com/cotalctl/cotalctl/internal/tool/diff/gitrev"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -53,7 +53,7 @@ func Load(ctx context.Context, name, dir string, now time.Time) (*Base, error) {
 	case isDir && !builtIn && os.SameFile(info, own):
 		return nil, exit.Usage(errors.New("--base names the contract itself"), "name the version before the change, such as origin/main")
 	case isDir || builtIn:
-		c, err := space.LoadContract(name)
+		c, err := record.LoadContract(name)
 		if err != nil {
 			return nil, err
 		}

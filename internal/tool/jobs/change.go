@@ -11,8 +11,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/effect"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/revoke"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 	"github.com/cotalctl/cotalctl/internal/tool/secrets"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -80,7 +82,7 @@ func (c Changer) Provision(env *space.Env, w *workspace.Workspace, req space.Req
 	defer s.Close()
 	plan := func() (*space.Change, error) { return c.Provisioning(env, s) }
 	if adopt {
-		plan = s.Adopt
+		plan = func() (*space.Change, error) { return transfer.Adopt(s) }
 	}
 	change, err := plan()
 	if err != nil {
@@ -91,7 +93,7 @@ func (c Changer) Provision(env *space.Env, w *workspace.Workspace, req space.Req
 
 // Revocation says whom to revoke.
 type Revocation struct {
-	User     string // as for [space.Space.Revoke], or another program's signing key
+	User     string // as for [space.User], or another program's signing key
 	Account  string
 	Outdated bool // instead of a user, all credentials that have more than the contract gives
 }
@@ -107,11 +109,11 @@ func (c Changer) Revoke(env *space.Env, w *workspace.Workspace, req space.Reques
 	var change *space.Change
 	switch {
 	case r.Outdated:
-		change, err = s.RevokeOutdated()
+		change, err = revoke.Overprivileged(s)
 	case nkeys.IsValidPublicAccountKey(r.User):
-		change, err = s.Untrust(r.User, r.Account)
+		change, err = revoke.SigningKey(s, r.User, r.Account)
 	default:
-		change, err = s.Revoke(r.User, r.Account)
+		change, err = revoke.User(s, r.User, r.Account)
 	}
 	if err == nil {
 		err = c.CarryOut(change)

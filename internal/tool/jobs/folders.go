@@ -16,7 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/rotate"
 	"github.com/cotalctl/cotalctl/internal/tool/secrets"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -126,8 +127,8 @@ func baseOf(w *workspace.Workspace, home string) string {
 }
 
 // Delivered returns the credentials that the remembered folders of a space have on this machine.
-func Delivered(w *workspace.Workspace, name string) (all []space.Delivered, err error) {
-	records := target.State{Home: space.Target{Dir: w.Dir}.Home(), Policy: name}
+func Delivered(w *workspace.Workspace, name string) (all []rotate.Delivered, err error) {
+	records := target.State{Home: record.Home(w.Dir), Policy: name}
 	record, err := records.Deployment()
 	base := baseOf(w, records.Home)
 	for _, folder := range presentIn(base, record.Folders, append(uses(w), target.ForManifests)) {
@@ -137,7 +138,7 @@ func Delivered(w *workspace.Workspace, name string) (all []space.Delivered, err 
 		for _, e := range entries {
 			path := folder.Path(e.Name())
 			if claims := credential.Decode(secrets.CredentialIn(path)); claims.Subject != "" {
-				all = append(all, space.Delivered{Path: path, Inherited: inherited, Issued: credential.RecordOf(claims)})
+				all = append(all, rotate.Delivered{Path: path, Inherited: inherited, Issued: credential.RecordOf(claims)})
 			}
 		}
 	}

@@ -11,7 +11,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 )
 
 // check fails if the move could not finish, and otherwise returns a summary of the data to move. It changes nothing.
@@ -19,18 +21,18 @@ func (m *Move) check() (string, error) {
 	if err := m.checkDirs(); err != nil {
 		return "", err
 	}
-	var held space.Inventory
+	var held transfer.Inventory
 	var from map[string]string
 	var source *space.Space
 	err := m.on(m.From, func(s *space.Space) (err error) {
-		source, from = s, s.Servers()
-		held, err = s.Inventory()
+		source, from = s, transfer.ServerNames(s)
+		held, err = transfer.ReadInventory(s)
 		return err
 	})
 	if err != nil {
 		return "", err
 	}
-	to, err := source.FitsOn(m.To, held)
+	to, err := transfer.FitsOn(source, transfer.ImportRequest{Request: m.To, Unplaced: m.Unplaced}, held)
 	if err != nil {
 		return "", err
 	}
@@ -49,21 +51,21 @@ func (m *Move) checkDirs() error {
 	if sameDir(m.From.Dir, m.To.Dir) {
 		return exit.Refused(fmt.Errorf("space %s is in %s already", m.name, show.Path(m.To.Dir)), "--to is the directory of another broker")
 	}
-	here, err := space.Recorded(m.From.Dir, m.name)
+	here, err := record.Read(m.From.Dir, m.name)
 	if err != nil {
 		return err
 	} else if err := here.Here(); err != nil {
 		return err
 	}
-	if d, err := space.OpenIfMade(m.To.Dir); err != nil {
+	if d, err := record.OpenIfMade(m.To.Dir); err != nil {
 		return err
 	} else if d == nil {
-		return space.NoDir(m.To.Dir, keydir.ErrNotMade)
+		return record.NoDir(m.To.Dir, keydir.ErrNotMade)
 	}
 	if err := keydir.CheckTwins(m.To.Dir, m.name); err != nil {
 		return err
 	}
-	names, err := space.SpacesIn(m.To.Dir)
+	names, err := record.SpacesIn(m.To.Dir)
 	if err != nil || !slices.Contains(names, m.name) {
 		return err
 	}
@@ -100,7 +102,7 @@ func (m *Move) oldCopy() (bool, error) {
 }
 
 // checkRoom keeps the copy from filling a disk that the source's other spaces write to.
-func (m *Move) checkRoom(held space.Inventory) (string, error) {
+func (m *Move) checkRoom(held transfer.Inventory) (string, error) {
 	var streams, durables int
 	var messages, bytes uint64
 	for _, account := range held {

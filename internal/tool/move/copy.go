@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
@@ -59,9 +60,9 @@ func (m *Move) refill() error {
 		m.note("the copy is gone, so the target is not checked again; compare it before you drop the source")
 		return nil
 	}
-	var held space.Inventory
+	var held transfer.Inventory
 	unread := m.on(m.To, func(s *space.Space) (err error) {
-		held, err = s.Inventory()
+		held, err = transfer.ReadInventory(s)
 		return err
 	})
 	whole := unread == nil
@@ -81,7 +82,7 @@ func (m *Move) refill() error {
 }
 
 func (m *Move) restore(r *backup.Reader) error {
-	change, unlock, err := space.Import(m.env, space.ImportRequest{Request: m.To, Mark: movingFrom(m.From.Dir), StayShut: true}, r)
+	change, unlock, err := transfer.Import(m.env, transfer.ImportRequest{Request: m.To, Unplaced: m.Unplaced, Mark: movingFrom(m.From.Dir), StayShut: true}, r)
 	if err != nil {
 		return err
 	}
@@ -122,12 +123,12 @@ func (m *Move) export(store backup.Store) error {
 		return err
 	}
 	defer w.Abort()
-	return m.on(m.From, func(s *space.Space) error { _, err := s.Export(w); return err })
+	return m.on(m.From, func(s *space.Space) error { _, err := transfer.Export(s, w); return err })
 }
 
 // asCopied removes from the source's inventory the messages that the copy is allowed to lack: those that the server wrote itself since, such
 // as scheduled messages, and memory streams that an old server cannot snapshot. Any other missing message fails the comparison.
-func (m *Move) asCopied(held space.Inventory) error {
+func (m *Move) asCopied(held transfer.Inventory) error {
 	store, err := backup.Open(m.folder())
 	if err != nil {
 		return err

@@ -14,7 +14,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 )
 
 // Request describes a move. Its paths are absolute.
@@ -23,6 +25,7 @@ type Request struct {
 	URL      string        // the URL that clients connect to
 	Via      string        // folder for the copy; "": in the source's directory
 	Wait     time.Duration // timeout for URL to switch, and again for the target's plane to start
+	Unplaced bool          // see [transfer.ImportRequest]
 
 	Switch func(context.Context) error // points URL at the target; if nil, the user must do so
 	Served func(dir string) bool       // reports whether a plane runs for the space in a directory
@@ -34,7 +37,7 @@ type Move struct {
 	env    *space.Env
 	name   string
 	files  recordFiles
-	record record
+	record progress
 	unlock func()
 	told   []string
 	shutAt time.Time // zero if an earlier run closed the source to clients
@@ -44,7 +47,7 @@ type Move struct {
 func Open(env *space.Env, req Request) (m *Move, err error) {
 	m = &Move{Request: req, env: env, name: req.From.Name, files: recordFiles{req.From.Dir, req.From.Name}, unlock: func() {}}
 	m.To.Name, m.From.Away, m.To.Away = m.name, true, true
-	if _, _, err := space.OpenRecorded(req.From.Dir, m.name); err != nil {
+	if _, _, err := record.Open(req.From.Dir, m.name); err != nil {
 		return nil, err
 	}
 	if !req.From.PlanOnly {
@@ -61,13 +64,13 @@ func Open(env *space.Env, req Request) (m *Move, err error) {
 }
 
 // current reads the move's record. It ignores the record of an earlier space of the same name.
-func (f recordFiles) current() (record, error) {
+func (f recordFiles) current() (progress, error) {
 	r, err := f.read()
 	if err != nil || !r.past(stepMark) {
 		return r, err
 	}
-	if found, err := space.Recorded(f.dir, f.space); err != nil || found.Away != movedTo(r.To) {
-		return record{}, err
+	if found, err := record.Read(f.dir, f.space); err != nil || found.Away != movedTo(r.To) {
+		return progress{}, err
 	}
 	return r, nil
 }
@@ -90,7 +93,7 @@ func (m *Move) Plan() (*space.Change, error) {
 	}
 	found := ""
 	if m.record.Next == "" {
-		m.record = record{Schema: schema, To: m.To.Dir, Via: cmp.Or(m.Via, filepath.Dir(m.files.path(""))), Next: steps()[0].name}
+		m.record = progress{Schema: schema, To: m.To.Dir, Via: cmp.Or(m.Via, filepath.Dir(m.files.path(""))), Next: steps()[0].name}
 		var err error
 		if found, err = m.check(); err != nil {
 			return nil, err
@@ -217,6 +220,6 @@ func (m *Move) on(req space.Request, work func(*space.Space) error) error {
 		return err
 	}
 	defer s.Close()
-	m.told = slices.Sorted(maps.Values(s.Servers()))
+	m.told = slices.Sorted(maps.Values(transfer.ServerNames(s)))
 	return work(s)
 }

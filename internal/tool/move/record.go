@@ -23,7 +23,7 @@ const (
 )
 
 // record stores the progress of a move. The zero value means that there is no move.
-type record struct {
+type progress struct {
 	Schema string `json:"schema"`
 	To     string `json:"to"`     // the target's directory
 	Via    string `json:"via"`    // folder of the copy
@@ -34,7 +34,7 @@ type record struct {
 }
 
 // past reports whether a step has ended.
-func (r record) past(name string) bool { return r.Next == done || index(r.Next) > index(name) }
+func (r progress) past(name string) bool { return r.Next == done || index(r.Next) > index(name) }
 
 // recordFiles locates the move files of one space in a directory.
 type recordFiles struct{ dir, space string }
@@ -52,7 +52,7 @@ func (f recordFiles) lock() (unlock func(), err error) {
 	return unlock, err
 }
 
-func (f recordFiles) read() (r record, err error) {
+func (f recordFiles) read() (r progress, err error) {
 	text, err := source.ReadFile(f.path(".json"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, nil
@@ -61,13 +61,13 @@ func (f recordFiles) read() (r record, err error) {
 	}
 	known := json.Unmarshal(text, &r) == nil && r.Schema == schema && filepath.IsAbs(r.To) && filepath.IsAbs(r.Via)
 	if !known || index(r.Next) < 0 && r.Next != done && r.Next != undoing {
-		return record{}, exit.Failed(fmt.Errorf("%s is not a move record of the format %s", show.Path(f.path(".json")), schema),
+		return progress{}, exit.Failed(fmt.Errorf("%s is not a move record of the format %s", show.Path(f.path(".json")), schema),
 			"restore it, or use the cotalctl that wrote it")
 	}
 	return r, nil
 }
 
-func (f recordFiles) write(r record) error {
+func (f recordFiles) write(r progress) error {
 	text, err := json.Marshal(r)
 	if err != nil {
 		return err

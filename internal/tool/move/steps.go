@@ -8,7 +8,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 )
 
 // The steps that other code refers to.
@@ -64,7 +66,7 @@ func (m *Move) arriving() (bool, error) {
 	if m.To.Dir == "" {
 		return false, nil
 	}
-	found, err := space.Recorded(m.To.Dir, m.name)
+	found, err := record.Read(m.To.Dir, m.name)
 	return found.Away == movingFrom(m.From.Dir), err
 }
 
@@ -73,11 +75,11 @@ func (m *Move) giveUp() error {
 	if ours, err := m.arriving(); !ours {
 		return err
 	}
-	return space.GiveUpImport(m.env, m.To)
+	return transfer.GiveUpImport(m.env, m.To)
 }
 
 func (m *Move) release() error {
-	if err := space.Mark(m.env, m.From, "", movingTo(m.record.To)); err != nil {
+	if err := transfer.Mark(m.env, m.From, "", movingTo(m.record.To)); err != nil {
 		return err
 	}
 	return m.await(m.Wait, func() error {
@@ -91,18 +93,18 @@ func (m *Move) release() error {
 func (m *Move) shut() error {
 	return m.on(m.From, func(s *space.Space) error {
 		m.shutAt = time.Now()
-		return s.Shut()
+		return transfer.Block(s)
 	})
 }
 
 // prove compares the target with the source. If the target lacks data, for example after losing its store, the move returns to the copy
 // step.
 func (m *Move) prove() error {
-	var want, got space.Inventory
-	if err := m.on(m.From, func(s *space.Space) (err error) { want, err = s.Inventory(); return err }); err != nil {
+	var want, got transfer.Inventory
+	if err := m.on(m.From, func(s *space.Space) (err error) { want, err = transfer.ReadInventory(s); return err }); err != nil {
 		return err
 	}
-	if err := m.on(m.To, func(s *space.Space) (err error) { got, err = s.Inventory(); return err }); err != nil {
+	if err := m.on(m.To, func(s *space.Space) (err error) { got, err = transfer.ReadInventory(s); return err }); err != nil {
 		return err
 	}
 	if err := m.asCopied(want); err != nil {
@@ -117,7 +119,7 @@ func (m *Move) prove() error {
 
 // open admits clients at the target. It does nothing if the space is already open there, or is moving on to a third broker.
 func (m *Move) open() error {
-	found, err := space.Recorded(m.To.Dir, m.name)
+	found, err := record.Read(m.To.Dir, m.name)
 	if err == nil && found.Contract == "" {
 		err = exit.Failed(fmt.Errorf("space %s is no longer in %s", m.name, show.Path(m.To.Dir)), "restore that directory")
 	}
@@ -127,7 +129,7 @@ func (m *Move) open() error {
 	if err := m.refill(); err != nil {
 		return err
 	}
-	if err := m.on(m.To, (*space.Space).Reopen); err != nil {
+	if err := m.on(m.To, transfer.Unblock); err != nil {
 		return err
 	}
 	if !m.shutAt.IsZero() {
@@ -137,7 +139,7 @@ func (m *Move) open() error {
 }
 
 func (m *Move) mark() error {
-	return errors.Join(space.Mark(m.env, m.From, movingTo(m.record.To), movedTo(m.record.To)), m.removeCopy())
+	return errors.Join(transfer.Mark(m.env, m.From, movingTo(m.record.To), movedTo(m.record.To)), m.removeCopy())
 }
 
 func (m *Move) takeUp() error {

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 )
 
 // switchName runs the user's --switch command, and waits until URL leads to the target.
@@ -24,7 +25,7 @@ func (m *Move) switchName() error {
 	var asked time.Time
 	leads := func() error {
 		if time.Since(asked) > 5*time.Second { // a server that is restarted has a new id
-			if err := m.on(m.To, func(s *space.Space) error { servers = s.Servers(); return nil }); err != nil {
+			if err := m.on(m.To, func(s *space.Space) error { servers = transfer.ServerNames(s); return nil }); err != nil {
 				return err
 			}
 			asked = time.Now()

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 )
 
 // Undo plans to reopen the source. It works even if the target is unreachable, because the target has not admitted clients yet.
@@ -37,10 +38,10 @@ func (m *Move) undo() error {
 		return err
 	}
 	err := m.on(m.From, func(s *space.Space) error {
-		if err := s.Reopen(); err != nil || m.URL == "" {
+		if err := transfer.Unblock(s); err != nil || m.URL == "" {
 			return err
 		}
-		if err := m.leadsTo(s.Servers(), "the source"); err != nil {
+		if err := m.leadsTo(transfer.ServerNames(s), "the source"); err != nil {
 			m.note("warning: %s; clients come back when %s does", err, connect.Redacted(m.URL))
 		}
 		return nil
@@ -65,7 +66,7 @@ func (m *Move) Drop() (*space.Change, error) {
 
 func (m *Move) drop(at space.Request) error {
 	at.Unread = true // do not read the space's policy: a killed run may have removed it
-	if err := m.on(at, (*space.Space).Drop); err != nil {
+	if err := m.on(at, transfer.Drop); err != nil {
 		return err
 	}
 	return files.Remove(recordFiles{at.Dir, m.name}.path(".json"))

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/kube"
 )
 
@@ -26,14 +26,14 @@ const requests = 8
 
 // cluster has the Secrets with a policy's label. No others are ever changed.
 type cluster struct {
-	record
+	delivery
 	client *kube.Client
 	policy string
 	held   map[string]kube.Secret // by id
 }
 
-func readCluster(ctx context.Context, policy string, rec record) (c *cluster, err error) {
-	c = &cluster{record: rec, policy: policy, held: map[string]kube.Secret{}}
+func readCluster(ctx context.Context, policy string, rec delivery) (c *cluster, err error) {
+	c = &cluster{delivery: rec, policy: policy, held: map[string]kube.Secret{}}
 	if c.client, err = kube.Connect(ctx); err != nil {
 		return nil, err
 	}
@@ -129,11 +129,11 @@ func notDelivered(done string, err error) error {
 
 // Prune deletes the Secrets of a space directory's listed users who were revoked by hand.
 func Prune(ctx context.Context, dir string) error {
-	d, err := space.OpenIfMade(dir)
+	d, err := record.OpenIfMade(dir)
 	if d == nil {
 		return err
 	}
-	home := space.Target{Dir: dir}.Home()
+	home := record.Home(dir)
 	policies, err := target.Policies(home)
 	for _, policy := range policies {
 		if err == nil {

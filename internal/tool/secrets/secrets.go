@@ -39,8 +39,8 @@ type Settings struct {
 	CA         string            `json:"ca,omitempty"`
 }
 
-// record is what apply remembers about a policy's Secrets.
-type record struct {
+// delivery is what apply remembers about a policy's Secrets.
+type delivery struct {
 	Schema string `json:"schema"`
 	Settings
 	Owner     string   `json:"owner"`     // tells these Secrets from those of another deployment of the same policy
@@ -49,7 +49,7 @@ type record struct {
 }
 
 // readRecord returns a record without an owner if the policy has no Secrets.
-func readRecord(at target.State) (r record, err error) {
+func readRecord(at target.State) (r delivery, err error) {
 	data, err := at.Read(recordFile)
 	if data != nil && (json.Unmarshal(data, &r) != nil || r.Schema != recordSchema) {
 		err = exit.Failed(fmt.Errorf("%s is damaged, or a newer cotalctl wrote it", show.Path(at.Path(recordFile))),

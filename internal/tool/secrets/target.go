@@ -37,7 +37,7 @@ type rollout struct {
 	of      *Target
 	req     target.Request
 	state   target.State
-	rec     record
+	rec     delivery
 	pending bool     // the other target has work
 	cluster *cluster // nil if the run does not use it
 	failed  error    // why the Secrets are left out of a run that revokes
@@ -89,7 +89,7 @@ func (r *rollout) settle() error {
 	case t.Manifests || !wanted && was.Owner == "":
 		return nil
 	}
-	r.rec = record{recordSchema, now, cmp.Or(was.Owner, rand.Text()), sorted.Set(was.Used, sorted.Values(now.Namespaces)), was.Delivered}
+	r.rec = delivery{recordSchema, now, cmp.Or(was.Owner, rand.Text()), sorted.Set(was.Used, sorted.Values(now.Namespaces)), was.Delivered}
 	if !wanted {
 		plan.Warn(apply.Change, apply.KindPolicy, plan.Policy, "its users no longer get Secrets")
 	} else if !reflect.DeepEqual(was.Settings, now) {
@@ -170,7 +170,7 @@ func (r *rollout) deliver() error {
 		return err
 	}
 	if len(r.rec.Namespaces) == 0 { // without a file, a restore would bring back that of the backup
-		return r.state.WriteJSON(r.req, recordFile, record{Schema: recordSchema})
+		return r.state.WriteJSON(r.req, recordFile, delivery{Schema: recordSchema})
 	}
 	r.rec.Used, r.rec.Delivered = sorted.Set(sorted.Values(r.rec.Namespaces)), len(r.cluster.held) > len(d.stale) || len(d.put) > 0
 	return r.state.WriteJSON(r.req, recordFile, r.rec)

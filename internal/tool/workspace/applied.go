@@ -3,7 +3,7 @@ package workspace
 import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // AppliedTo finds where a policy was applied, by the records that apply has left in one of the folders or in the nsc store of t. It returns
@@ -36,5 +36,5 @@ func (w *Workspace) Home() (string, error) {
 		store, err := w.Store(w.Nsc)
 		return store.Home(), err
 	}
-	return space.Target{Dir: w.Dir}.Home(), nil
+	return record.Home(w.Dir), nil
 }

@@ -34,8 +34,8 @@ type Connection struct {
 	Clusters map[string]int `json:"clusters,omitempty"`
 }
 
-// record is a remembered connection as it is stored.
-type record struct {
+// storedConnection is a remembered connection as it is stored.
+type storedConnection struct {
 	Schema string `json:"schema"`
 	Connection
 }
@@ -62,7 +62,7 @@ func readConnection(name string) (Connection, error) {
 	if _, err := os.Stat(path); err != nil {
 		return Connection{}, nil //nolint:nilerr // the command reports a folder that it cannot use
 	}
-	var r record
+	var r storedConnection
 	text, err := source.ReadFile(path)
 	if err != nil || json.Unmarshal(text, &r) != nil || r.Schema != recordSchema || r.Servers < 0 {
 		return Connection{}, exit.Failed(fmt.Errorf("%s is damaged, or a newer cotalctl wrote it", show.Path(path)), "replace it with --server URL --remember")
@@ -81,7 +81,7 @@ func (c Connection) write(name string) error {
 		return err
 	}
 	c.URL = connect.Redacted(c.URL)
-	text, _ := json.MarshalIndent(record{recordSchema, c}, "", " ") // strings and numbers always encode
+	text, _ := json.MarshalIndent(storedConnection{recordSchema, c}, "", " ") // strings and numbers always encode
 	return files.Replace(name+".json", append(text, '\n'))
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
 
@@ -167,7 +167,7 @@ func (w *Workspace) checkNoServer(ask Ask) error {
 
 // keep writes the record. In a folder that is no space directory yet, the record would keep provision from making one.
 func (w *Workspace) keep(c Connection) error {
-	if d, _ := space.OpenIfMade(w.Dir); d == nil && w.isDir() {
+	if d, _ := record.OpenIfMade(w.Dir); d == nil && w.isDir() {
 		return exit.Failed(fmt.Errorf("the connection is not remembered, because %s is no space directory", show.Path(w.Dir)),
 			"give --remember to provision space or apply")
 	}
@@ -176,7 +176,7 @@ func (w *Workspace) keep(c Connection) error {
 
 // serving reports whether a broker runs on the directory.
 func (w *Workspace) serving(ctx context.Context) bool {
-	d, _ := space.OpenIfMade(w.Dir) // the command reports the error
+	d, _ := record.OpenIfMade(w.Dir) // the command reports the error
 	return w.isDir() && d != nil && d.Serving(ctx) != nil
 }
 
@@ -188,7 +188,7 @@ func (w *Workspace) pins(ctx context.Context, use Connection) bool {
 	if broker := keydir.RecordedBroker(w.Dir); broker.Pin == "" || cmp.Or(use.URL, broker.URL) != broker.URL {
 		return false
 	}
-	d, _ := space.OpenIfMade(w.Dir)
+	d, _ := record.OpenIfMade(w.Dir)
 	return d != nil && d.Announced(ctx) != nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
@@ -179,14 +180,14 @@ func (f *fileCheck) command(l *batchLine) error {
 // contractOf loads the contract of a line's space. A load error is ignored for a revocation, which needs no contract.
 func (f *fileCheck) contractOf(l *batchLine) (*contract.Contract, *contract.Topology, error) {
 	c, makes := l.cmd.(*spacecmd.ProvisionSpaceCmd)
-	record, err := space.Recorded(f.Dir, l.result.Space)
-	if err == nil && !makes && record.Contract == "" {
-		_, record, err = space.OpenRecorded(f.Dir, l.result.Space) // called for its error, which names the missing part
+	rec, err := record.Read(f.Dir, l.result.Space)
+	if err == nil && !makes && rec.Contract == "" {
+		_, rec, err = record.Open(f.Dir, l.result.Space) // called for its error, which names the missing part
 	}
 	if err != nil {
 		return nil, nil, err
 	} else if !makes {
-		ct, t, err := f.shared.Load(space.Choice{}, record)
+		ct, t, err := f.shared.Load(record.Choice{}, rec)
 		if _, revokes := l.cmd.(*mintcmd.RevokeCmd); revokes {
 			err = nil
 		}
@@ -196,9 +197,9 @@ func (f *fileCheck) contractOf(l *batchLine) (*contract.Contract, *contract.Topo
 	if err != nil {
 		return nil, nil, err
 	}
-	ct, t, err := f.shared.Load(req.Choice, record)
+	ct, t, err := f.shared.Load(req.Choice, rec)
 	if err == nil {
-		err = space.CheckName(ct, l.result.Space)
+		err = record.CheckName(ct, l.result.Space)
 	}
 	return ct, t, err
 }
@@ -219,7 +220,7 @@ func (f *fileCheck) parameters(l *batchLine, s checkedSpace) error {
 	default:
 		return nil
 	}
-	p, err := space.FindProfile(s.contract, profile)
+	p, err := record.FindProfile(s.contract, profile)
 	if err != nil {
 		return l.problem("profile", show.HintOf(err), "%s", err)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/mintcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 	"github.com/cotalctl/cotalctl/internal/tool/batch"
 )
@@ -19,7 +19,7 @@ import (
 // batchLine is a line, parsed into the command that it names.
 type batchLine struct {
 	cmd    any // such as *mintcmd.MintCmd
-	params space.Params
+	params record.Params
 	pos    problem.Pos
 	at     map[string]problem.Pos // position of each value, by key
 	n      int                    // index from 0, not counting blank lines
@@ -39,8 +39,8 @@ var batchCommands = map[string]func(l *batchLine) (cmd any, keys map[string]any)
 		return c, map[string]any{"contract": &c.Contract, "topology": &c.Topology, "deployment": &c.Deployment, "replicas": &c.Replicas,
 			"max-bytes": &c.MaxBytes, "max-age": &c.MaxAge, "shares": &c.Shares, "force": &c.Force}
 	},
-	"provision principal": func(l *batchLine) (any, map[string]any) { return holderCmd{space.Principal}, l.paramKeys() },
-	"provision endpoint":  func(l *batchLine) (any, map[string]any) { return holderCmd{space.Endpoint}, l.paramKeys() },
+	"provision principal": func(l *batchLine) (any, map[string]any) { return holderCmd{record.Principal}, l.paramKeys() },
+	"provision endpoint":  func(l *batchLine) (any, map[string]any) { return holderCmd{record.Endpoint}, l.paramKeys() },
 	"mint": func(l *batchLine) (any, map[string]any) {
 		c := &mintcmd.MintCmd{}
 		return c, joinKeys(l.paramKeys(), map[string]any{"profile": required{&c.Profile}, "out": required{&c.Out}, "account": &c.Account,
@@ -150,7 +150,7 @@ func readValue(n source.Node, to any) {
 		for _, item := range n.OneOrMore() {
 			*to = append(*to, item.Text())
 		}
-	case *space.Params:
+	case *record.Params:
 		if !n.IsMap() {
 			n.Wrong("an object of parameters")
 		}

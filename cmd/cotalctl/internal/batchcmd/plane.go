@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/cotalcmd"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
@@ -32,7 +32,7 @@ const (
 type batchPlane struct {
 	*batchRun
 	client   *api.Client
-	mints    *space.Mints
+	mints    *minting.Batch
 	contract *contract.Contract
 }
 
@@ -69,7 +69,7 @@ func (r *batchRun) askPlane(lines []*batchLine) {
 
 func (r *batchRun) plane(name string) (p *batchPlane, err error) {
 	p = &batchPlane{batchRun: r}
-	if p.mints, err = r.shared.Mints(r.Dir, name); err != nil {
+	if p.mints, err = minting.OpenBatch(r.shared, r.Dir, name); err != nil {
 		return nil, err
 	}
 	flags := cotalcmd.PlaneFlags{Space: name, DirFlag: r.DirFlag}
@@ -123,7 +123,7 @@ func (p *batchPlane) activate(l *batchLine, c *cotalcmd.PrincipalActivateCmd) (b
 		if p.endsLater(l, held.Subject, "") {
 			return false, nil
 		}
-		return false, space.Revoked(c.Out, held.Subject)
+		return false, minting.Revoked(c.Out, held.Subject)
 	}
 	kept, err := p.keeps(l, held, c.TTL, list...)
 	if err != nil || p.Plan {

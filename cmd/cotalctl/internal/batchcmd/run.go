@@ -18,6 +18,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/mintcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/revoke"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/tool/batch"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
@@ -175,7 +177,7 @@ func (r *batchRun) step(lines []*batchLine) {
 	_, makes := lines[0].cmd.(*spacecmd.ProvisionSpaceCmd)
 	unmade := false
 	if r.Plan && !makes && r.earlier[lines[0].result.Space].space != nil {
-		record, err := space.Recorded(r.Dir, lines[0].result.Space)
+		record, err := record.Read(r.Dir, lines[0].result.Space)
 		unmade = err == nil && record.Contract == ""
 	}
 	lines = slices.DeleteFunc(slices.Clone(lines), func(l *batchLine) bool {
@@ -213,7 +215,7 @@ func (r *batchRun) skips(l *batchLine) bool {
 func (r *batchRun) finish(l *batchLine, changed bool, err error) {
 	result := &l.result
 	switch {
-	case errors.Is(err, space.ErrStopped) || err != nil && r.app.Ctx.Err() != nil:
+	case errors.Is(err, revoke.ErrStopped) || err != nil && r.app.Ctx.Err() != nil:
 		result.Status = batch.Skipped
 	case err != nil:
 		*result = batch.Result{Line: result.Line, Status: batch.Failed, Command: result.Command, Space: result.Space, Out: result.Out}

@@ -19,6 +19,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/mintcmd"
 	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
+	"github.com/cotalctl/cotalctl/internal/core/revoke"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 	"github.com/cotalctl/cotalctl/internal/tool/batch"
@@ -82,7 +84,7 @@ func (r *batchRun) holders(lines []*batchLine) {
 		opened, err = r.shared.Holders(req)
 		return err
 	})
-	files := &batchFiles{batchRun: r, mints: sync.OnceValues(func() (*space.Mints, error) { return r.shared.Mints(r.Dir, name) })}
+	files := &batchFiles{batchRun: r, mints: sync.OnceValues(func() (*minting.Batch, error) { return minting.OpenBatch(r.shared, r.Dir, name) })}
 	for _, l := range lines {
 		if r.skips(l) {
 			continue
@@ -106,9 +108,9 @@ func (r *batchRun) holders(lines []*batchLine) {
 // batchFiles are the credentials of a step that are signed and not written yet.
 type batchFiles struct {
 	*batchRun
-	mints  func() (*space.Mints, error)
+	mints  func() (*minting.Batch, error)
 	lines  []*batchLine
-	minted []*space.Minted
+	minted []*minting.Minted
 }
 
 func (f *batchFiles) mint(l *batchLine, c *mintcmd.MintCmd) {
@@ -122,7 +124,7 @@ func (f *batchFiles) mint(l *batchLine, c *mintcmd.MintCmd) {
 	l.result.Out = c.Out
 	held := credential.ClaimsIn(c.Out)
 	m, err := f.sign(l, c)
-	if _, revoked := errors.AsType[*space.RevokedError](err); revoked && f.endsLater(l, held.Subject, held.Name) {
+	if _, revoked := errors.AsType[*minting.RevokedError](err); revoked && f.endsLater(l, held.Subject, held.Name) {
 		f.finish(l, false, nil)
 		return
 	}
@@ -155,7 +157,7 @@ func (r *batchRun) isThere(l *batchLine) bool {
 	return err == nil
 }
 
-func (f *batchFiles) sign(l *batchLine, c *mintcmd.MintCmd) (*space.Minted, error) {
+func (f *batchFiles) sign(l *batchLine, c *mintcmd.MintCmd) (*minting.Minted, error) {
 	mints, err := f.mints()
 	if err = cmp.Or(err, flags.CheckReplaceable(c.Out), f.makeFolders(l)); err != nil {
 		return nil, err
@@ -182,7 +184,7 @@ func (f *batchFiles) commit() {
 		return
 	}
 	mints, _ := f.mints()
-	written := mints.Commit(slices.DeleteFunc(slices.Clone(f.minted), func(m *space.Minted) bool { return m.Kept }))
+	written := mints.Commit(slices.DeleteFunc(slices.Clone(f.minted), func(m *minting.Minted) bool { return m.Kept }))
 	errs := make([]error, len(f.lines))
 	var contexts []files.File
 	var of []int
@@ -219,9 +221,9 @@ func (f *batchFiles) commit() {
 
 // revoke revokes the users of all lines with one push per account.
 func (r *batchRun) revoke(lines []*batchLine, account string) {
-	all := make([]*space.Revocation, len(lines))
+	all := make([]*revoke.Revocation, len(lines))
 	for i, l := range lines {
-		all[i] = &space.Revocation{User: l.cmd.(*mintcmd.RevokeCmd).User}
+		all[i] = &revoke.Revocation{User: l.cmd.(*mintcmd.RevokeCmd).User}
 	}
 	req := r.request(lines[0].result.Space)
 	req.Creds, req.Detached = r.Creds, r.app.Work.State.Detached()
@@ -230,11 +232,11 @@ func (r *batchRun) revoke(lines []*batchLine, account string) {
 	err := r.shared.Edit(func(env *space.Env) (*space.Space, error) {
 		return space.Open(env, req, space.ToRevoke)
 	}, func(s *space.Space) error {
-		change, err := s.RevokeAll(all, account, r.StopOnError)
+		change, err := revoke.Users(s, all, account, r.StopOnError)
 		if err := (flags.PlanFlags{Plan: r.Plan}).CarryOut(r.app, change, err); err != nil {
 			return err
 		}
-		behind = change.Plan.Pending() > 0 && !slices.ContainsFunc(all, func(one *space.Revocation) bool { return one.Needed })
+		behind = change.Plan.Pending() > 0 && !slices.ContainsFunc(all, func(one *revoke.Revocation) bool { return one.Needed })
 		if r.Plan {
 			return nil
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/core/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/core/apply/nsc"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -52,7 +53,7 @@ func Deploy(t testing.TB, kind, dir string) *Deployment {
 	config := fmt.Sprintf("listen: \"127.0.0.1:-1\"\njetstream {store_dir: %q}\n", d.Path("js"))
 	switch kind {
 	case "dir":
-		d.Into = space.Target{Dir: d.Path("D"), Fit: &space.FitRequest{Command: "apply"}}
+		d.Into = spacedir.Target{Dir: d.Path("D"), Fit: &space.FitRequest{Command: "apply"}}
 		d.Flags = []string{"--dir", d.Path("D")}
 		return d
 	case "nsc":

@@ -19,6 +19,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/spacecmd"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/revoke"
+	"github.com/cotalctl/cotalctl/internal/core/rotate"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
@@ -73,21 +76,21 @@ func (k *killer) run(a *app.App, op, dir string) error {
 	if op == "move" {
 		return k.move(a, dir)
 	}
-	principal, endpoint := space.Params{Set: PrincipalSet}, space.Params{Params: []string{ServeFile}}
+	principal, endpoint := record.Params{Set: PrincipalSet}, record.Params{Params: []string{ServeFile}}
 	change := map[string]func(*space.Space) (*space.Change, error){
 		"scoped": func(s *space.Space) (*space.Change, error) {
-			return s.ProvisionScoped(space.ScopedRequest{Name: "agent", Params: space.Params{Set: []string{"reads=mediated"}}})
+			return s.ProvisionScoped(space.ScopedRequest{Name: "agent", Params: record.Params{Set: []string{"reads=mediated"}}})
 		},
 		"deprovision-scoped":   func(s *space.Space) (*space.Change, error) { return s.DeprovisionScoped("agent") },
-		"principal":            func(s *space.Space) (*space.Change, error) { return s.ProvisionHolder(space.Principal, principal) },
-		"deprovision":          func(s *space.Space) (*space.Change, error) { return s.RemoveHolder(space.Principal, principal) },
-		"endpoint":             func(s *space.Space) (*space.Change, error) { return s.ProvisionHolder(space.Endpoint, endpoint) },
-		"deprovision-endpoint": func(s *space.Space) (*space.Change, error) { return s.RemoveHolder(space.Endpoint, endpoint) },
-		"add-key":              func(s *space.Space) (*space.Change, error) { return s.AddKey("") },
-		"remove-key":           func(s *space.Space) (*space.Change, error) { return s.RemoveOldKey("", false, noneDelivered) },
-		"rotate-system":        (*space.Space).RotateSystem,
+		"principal":            func(s *space.Space) (*space.Change, error) { return s.ProvisionHolder(record.Principal, principal) },
+		"deprovision":          func(s *space.Space) (*space.Change, error) { return s.RemoveHolder(record.Principal, principal) },
+		"endpoint":             func(s *space.Space) (*space.Change, error) { return s.ProvisionHolder(record.Endpoint, endpoint) },
+		"deprovision-endpoint": func(s *space.Space) (*space.Change, error) { return s.RemoveHolder(record.Endpoint, endpoint) },
+		"add-key":              func(s *space.Space) (*space.Change, error) { return rotate.AddKey(s, "") },
+		"remove-key":           func(s *space.Space) (*space.Change, error) { return rotate.RemoveOldKey(s, "", false, noneDelivered) },
+		"rotate-system":        rotate.System,
 		"revoke": func(s *space.Space) (*space.Change, error) {
-			return s.Revoke(filepath.Join(filepath.Dir(dir), "alice.creds"), "")
+			return revoke.User(s, filepath.Join(filepath.Dir(dir), "alice.creds"), "")
 		},
 	}[op]
 	if change == nil {
@@ -189,4 +192,4 @@ func (k *killer) move(a *app.App, work string) error {
 	return c.RunIn(a, env)
 }
 
-func noneDelivered(string) ([]space.Delivered, error) { return nil, nil }
+func noneDelivered(string) ([]rotate.Delivered, error) { return nil, nil }

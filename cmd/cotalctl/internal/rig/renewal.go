@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -34,7 +35,7 @@ func AgeSystem(t testing.TB, dir string, days int, url string) {
 		return
 	}
 	name := natstest.Must(d.Spaces())(t)[0]
-	contract, topology, err := space.Choice{}.Load(natstest.Must(space.Recorded(dir, name))(t))
+	contract, topology, err := record.Choice{}.Load(natstest.Must(record.Read(dir, name))(t))
 	natstest.OK(t, err)
 	push := func() {
 		if url != "" {

@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
 )
@@ -65,16 +66,16 @@ func (s TransferSite) Export() (r *backup.Reader) {
 	//lint:ignore SA1019 users have such keys
 	identity := cotaltest.Must(age.GenerateX25519Identity())(s.T)
 	w := cotaltest.Must(backup.Create(ctx, store, s.Name, time.Now(), []age.Recipient{identity.Recipient()}))(s.T)
-	s.With(func(opened *space.Space) { cotaltest.Must(opened.Export(w))(s.T) })
+	s.With(func(opened *space.Space) { cotaltest.Must(transfer.Export(opened, w))(s.T) })
 	r = cotaltest.Must(backup.Find(ctx, store, s.Name, ""))(s.T)
 	cotaltest.OK(s.T, r.Unlock(ctx, []age.Identity{identity}))
 	return r
 }
 
 func (s TransferSite) Restore(env *space.Env, r *backup.Reader, replicas int) error {
-	req := space.ImportRequest{Request: s.Request()}
+	req := transfer.ImportRequest{Request: s.Request()}
 	req.Replicas = replicas
-	change, done, err := space.Import(env, req, r)
+	change, done, err := transfer.Import(env, req, r)
 	if err != nil {
 		return err
 	}

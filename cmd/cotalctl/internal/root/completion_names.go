@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/manual"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -40,7 +40,7 @@ func (t *typed) names(v *kong.Value, begun string) []candidate {
 	case v.Name == "space", v.Name == "name" && ofSpace:
 		names = t.spaces()
 	case v.Name == "env":
-		names = space.EnvironmentsOf(cmp.Or(t.policy(), flags.LocalPolicy))
+		names = record.EnvironmentsOf(cmp.Or(t.policy(), flags.LocalPolicy))
 	case v.Name == "contract" && len(begun) > 2: // for less, the shell offers files
 		names = matrix.EmbeddedNames()
 	}
@@ -89,13 +89,13 @@ func (t *typed) loadContracts() (found []*contract.Contract) {
 		choice.Contract = flags.LocalPolicy
 	}
 	if choice.Contract != "" || len(names) == 0 {
-		if c, err := space.LoadIn(cmp.Or(choice.Contract, choice.Default), choice.Environment); err == nil {
+		if c, err := record.LoadIn(cmp.Or(choice.Contract, choice.Default), choice.Environment); err == nil {
 			found = append(found, c)
 		}
 		return found
 	}
 	for _, name := range names {
-		if c, _, _, err := choice.LoadFor(space.Place{Dir: t.dir(), Space: name, Notes: io.Discard}, space.MustExist); err == nil {
+		if c, _, _, err := choice.LoadFor(record.Place{Dir: t.dir(), Space: name, Notes: io.Discard}, record.MustExist); err == nil {
 			found = append(found, c)
 		}
 	}

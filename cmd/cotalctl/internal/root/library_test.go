@@ -13,8 +13,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/spaces"
 )
@@ -144,7 +144,7 @@ func TestLibraryApplyRenewsListedUsers(t *testing.T) {
 	const policy = "profiles: {day: {publish: d, expires: 1d}, month: {publish: m, expires: 30d}}\nusers: {day: [alice], month: [bob]}"
 	req := p.Request(policy)
 	req.Now = func() time.Time { return time.Now().AddDate(0, 0, -2) }
-	run := natstest.Must(space.Target{Dir: p.Dir}.Plan(req))(t)
+	run := natstest.Must(spacedir.Target{Dir: p.Dir}.Plan(req))(t)
 	err := run.Apply()
 	run.Close()
 	p.Check(err)

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -109,7 +109,7 @@ func (t *typed) doubt() string {
 		return ""
 	}
 	name := cmp.Or(t.arguments...)
-	local, err := space.LoadIn(flags.LocalPolicy, "")
+	local, err := record.LoadIn(flags.LocalPolicy, "")
 	if err != nil || local.Name != name || slices.Contains(t.spaces(), name) {
 		return ""
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
@@ -54,7 +55,7 @@ func (h hostJob) stop() {
 func setAway(s *rig.PlaneShell, name, why string) {
 	dir := cotaltest.Must(keydir.Open(filepath.Join(s.Work, ".cotal")))(s.T)
 	defer cotaltest.Must(dir.Lock(s.Context()))(s.T)()
-	s.OK(space.SetAway(&space.Env{Context: s.Context(), Now: time.Now}, dir, name, why))
+	s.OK(transfer.SetMigrating(&space.Env{Context: s.Context(), Now: time.Now}, dir, name, why))
 }
 
 // TestHostServesAllSpaces follows two spaces: "old" has had a plane of its own on the same port, and "acme" comes later.
@@ -151,10 +152,10 @@ func TestHostServicesOutlastAShutAccount(t *testing.T) {
 			env := &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
 			moving := cotaltest.Must(space.Open(env, space.Request{Dir: filepath.Join(s.Work, ".cotal"), Away: true, Timeout: rig.Patience}, space.ToRotate))(t)
 			defer moving.Close()
-			s.OK(moving.Shut())
+			s.OK(transfer.Block(moving))
 			ready(false)
 			time.Sleep(time.Second) // several attempts to reconnect are refused
-			s.OK(moving.Reopen())
+			s.OK(transfer.Unblock(moving))
 			ready(true)
 			if name == "cbqs" {
 				s.Run("cotalctl cbqs stream create")

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -76,7 +76,7 @@ func readFolder() (*folder, error) {
 	}
 	f.classify(candidates)
 	if f.shared, err = state.ReadPointer(localSpaceDir); f.shared == nil && err == nil {
-		f.dir, err = space.OpenIfMade(localSpaceDir)
+		f.dir, err = record.OpenIfMade(localSpaceDir)
 	}
 	if f.dir != nil {
 		f.spaces, err = f.dir.Spaces()
@@ -166,7 +166,7 @@ func (f *folder) advice(a *app.App) (why, command string) {
 
 func (f *folder) policyAdvice(a *app.App) (why, command string) {
 	file := f.policies[max(0, slices.Index(f.policies, flags.LocalPolicy))]
-	if len(space.EnvironmentsOf(file)) > 0 {
+	if len(record.EnvironmentsOf(file)) > 0 {
 		return "Check every environment of the policy", "matrix check " + fileArgs(file)
 	}
 	policy, err := matrix.LoadFile(file)
@@ -180,7 +180,7 @@ func (f *folder) policyAdvice(a *app.App) (why, command string) {
 		}
 		return "Apply the policy; the command shows its plan and asks first", apply
 	}
-	applied, _, _, err := space.Choice{}.LoadFor(space.Place{Dir: localSpaceDir, Space: policy.Name}, space.MustExist)
+	applied, _, _, err := record.Choice{}.LoadFor(record.Place{Dir: localSpaceDir, Space: policy.Name}, record.MustExist)
 	if err != nil || !flags.SameStatements(policy, applied) {
 		return file + " has changed since it was applied. Apply it again", apply
 	}
@@ -207,7 +207,7 @@ func (f *folder) spaceFlag(name string) string {
 
 func (f *folder) spaceAdvice(a *app.App, name string) (why, command string) {
 	which := f.spaceFlag(name)
-	record, _ := space.Recorded(localSpaceDir, name) // doctor reports a broken record
+	record, _ := record.Read(localSpaceDir, name) // doctor reports a broken record
 	servers, err := f.dir.Servers()
 	switch running := f.dir.Announced(a.Ctx); {
 	case running != nil && record.Plane:

@@ -23,6 +23,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	shapes "github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
@@ -263,7 +265,7 @@ func (r Request) directory() (*keydir.Dir, error) {
 	if r.Creds == "" {
 		return nil, nil
 	}
-	f, err := space.ReadHeld(r.Creds, show.Path(r.Creds))
+	f, err := record.ReadHeld(r.Creds, show.Path(r.Creds))
 	if err != nil || f.Parsed == nil || f.Parsed.Claims.IssuerAccount != d.SystemAccount() {
 		return nil, err
 	}
@@ -295,7 +297,7 @@ func (c *Case) addDirectory(env *space.Env, d *keydir.Dir) error {
 		if err != nil {
 			return err
 		}
-		c.space = &Space{env: env, dir: d, contract: space.Limited(ct, info), topology: t, name: name, replicas: info.Replicas}
+		c.space = &Space{env: env, dir: d, contract: record.Limited(ct, info), topology: t, name: name, replicas: info.Replicas}
 		if err := c.space.addSpace(&c.options, e); err != nil {
 			return err
 		}
@@ -323,9 +325,9 @@ func addOutdated(e *doctor.Expect, d *keydir.Dir, name string, now time.Time) er
 	if stored, err := keydir.ContractsOf(d.Path(), name); err != nil || stored.Current == "" {
 		return err
 	}
-	all, err := space.OutdatedIn(d, name, now)
-	e.RevokeOutdated = space.RevokeOutdated(name)
-	e.Outdated = slice.Map(all, func(o space.Outdated) doctor.Difference {
+	all, err := minted.OverprivilegedIn(d, name, now)
+	e.RevokeOutdated = minted.RevokeCommand(name)
+	e.Outdated = slice.Map(all, func(o minted.Overprivileged) doctor.Difference {
 		return doctor.Difference{Object: "profile " + o.Profile, Text: o.String()}
 	})
 	return err

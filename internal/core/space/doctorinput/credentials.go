@@ -10,18 +10,18 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // credentials reads the credential files in dir, and the file more if it is named. d is nil without a space directory; the valid signing
 // keys are then unknown.
 func credentials(dir string, d *keydir.Dir, accounts []*keydir.Account, more string) ([]doctor.Credential, error) {
-	files, err := space.HeldFiles(dir)
+	files, err := record.HeldFiles(dir)
 	if err != nil {
 		return nil, err
 	}
 	if more != "" {
-		f, err := space.ReadHeld(more, show.Path(more))
+		f, err := record.ReadHeld(more, show.Path(more))
 		if err != nil {
 			return nil, err
 		}

@@ -8,7 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // principals reports the minted principals that lack a durable. One that has none of its own gets advice: it may be waiting to be
@@ -17,14 +18,14 @@ func (r *Rounds) principals(seen Seen) (states []doctor.Service) {
 	if r.hasPlane || r.expect.Shape == nil {
 		return nil
 	}
-	all, err := space.MintedPrincipals(r.space.dir, r.space.contract, r.space.topology, r.space.name, r.Env.Now())
+	all, err := minted.Principals(r.space.dir, r.space.contract, r.space.topology, r.space.name, r.Env.Now())
 	if err != nil {
 		return []doctor.Service{{Name: "principals", Status: doctor.Skip, Got: problem.Redact(err.Error()), Hint: "restore that file from a backup"}}
 	}
-	command := func(p space.MintedPrincipal) string {
-		return "cotalctl provision " + space.Principal + p.Flags + r.expect.Remedies.Reach
+	command := func(p minted.Principal) string {
+		return "cotalctl provision " + record.Principal + p.Flags + r.expect.Remedies.Reach
 	}
-	var bare []space.MintedPrincipal
+	var bare []minted.Principal
 	for _, p := range all {
 		missing := slices.DeleteFunc(slices.Concat(p.Own, p.Shared), seen.Consumer)
 		switch {
@@ -40,7 +41,7 @@ func (r *Rounds) principals(seen Seen) (states []doctor.Service) {
 	}
 	if len(bare) > 0 {
 		const mostNames = 3
-		names := slice.Map(bare, func(p space.MintedPrincipal) string { return p.Name })
+		names := slice.Map(bare, func(p minted.Principal) string { return p.Name })
 		states = append(states, doctor.Service{Name: "principals", Status: doctor.Pass,
 			Got:  "with a valid credential but no durables, so they get no stored messages: " + textfmt.Some(names, mostNames),
 			Hint: "revoke those that were removed; to provision the first, run " + command(bare[0])})

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -30,16 +31,16 @@ type provisioned struct {
 func provision(t *testing.T, topology string) *provisioned {
 	t.Helper()
 	p := &provisioned{env: &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: t.Output()}}
-	req := space.Request{Dir: filepath.Join(t.TempDir(), "D"), Name: "main", Choice: space.Choice{Topology: topology, Default: "cotal-v0.5"}, Timeout: patience}
+	req := space.Request{Dir: filepath.Join(t.TempDir(), "D"), Name: "main", Choice: record.Choice{Topology: topology, Default: "cotal-v0.5"}, Timeout: patience}
 	s, err := space.Open(p.env, req, space.ToProvision)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
 	applyPlan(t)(s.Provision())
-	applyPlan(t)(s.ProvisionScoped(space.ScopedRequest{Name: "agent", Params: space.Params{Set: []string{"reads=mediated"}}}))
+	applyPlan(t)(s.ProvisionScoped(space.ScopedRequest{Name: "agent", Params: record.Params{Set: []string{"reads=mediated"}}}))
 	s.Close()
-	if p.contract, p.topology, err = (space.Choice{Topology: topology, Default: "cotal-v0.5"}).Load(space.Record{}); err != nil {
+	if p.contract, p.topology, err = (record.Choice{Topology: topology, Default: "cotal-v0.5"}).Load(record.Record{}); err != nil {
 		t.Fatal(err)
 	}
 	if p.dir, err = keydir.Open(req.Dir); err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
@@ -70,7 +70,7 @@ func (r *Rounds) inspectIssuers(ctx context.Context, s *doctor.Snapshot, account
 	policy := r.Request.Contract
 	want := issuer.Expected{Version: issuer.Version{Contract: policy}, Space: policy.Name, Now: r.Env.Now()}
 	if account == r.ownCallout() {
-		if want, err = space.Issuers(r.space.dir, r.space.name, want.Now); err != nil || want.Contract == nil {
+		if want, err = record.Issuers(r.space.dir, r.space.name, want.Now); err != nil || want.Contract == nil {
 			return issuer.Result{}, err
 		}
 	} else {

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
@@ -124,7 +125,7 @@ func (l Login) Dial(ctx context.Context, ct *contract.Contract) (*nats.Conn, err
 		return nc, nil
 	}
 	err = connect.NotConnected("server "+connect.Redacted(servers.URLs), err, line+len(ClientName), cmp.Or(ct, &contract.Contract{}).Broker.Margin)
-	if d, _ := space.OpenIfMade(l.Dir); l.OfDirectory() {
+	if d, _ := record.OpenIfMade(l.Dir); l.OfDirectory() {
 		err = space.LostKey(d, servers.URLs, err)
 	}
 	return nil, err

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
@@ -33,9 +34,9 @@ func (c *Case) declareLogins(d *keydir.Dir, accounts []*keydir.Account) {
 func (c *Case) loginsOf(d *keydir.Dir, acc *keydir.Account) space.Logins {
 	ct, t := c.req.Contract, c.req.Topology
 	if acc.Space != c.req.Space {
-		record, err := space.Recorded(d.Path(), acc.Space)
+		rec, err := record.Read(d.Path(), acc.Space)
 		if err == nil {
-			ct, t, err = space.Choice{}.Load(record)
+			ct, t, err = record.Choice{}.Load(rec)
 		}
 		if err != nil {
 			return space.Logins{}
@@ -74,7 +75,7 @@ func (c *Case) addClients(d *keydir.Dir, info keydir.SpaceInfo) error {
 		return err
 	}
 	c.expect.Users = listedUsers(jwtplan.Listed(roster, c.req.Contract))
-	c.expect.Leftovers, _ = target.State{Home: space.Target{Dir: d.Path()}.Home(), Policy: name}.LeftConsumers() // apply reports the error
+	c.expect.Leftovers, _ = target.State{Home: record.Home(d.Path()), Policy: name}.LeftConsumers() // apply reports the error
 	c.hasPlane = info.Plane
 	r := &c.expect.Remedies
 	r.Mints = true

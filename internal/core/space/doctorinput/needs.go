@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/needs"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // lostGrants reports the required grants that the provisioned copy of a built-in contract lacks. A process connects without them, and
@@ -15,7 +15,7 @@ func (r *Rounds) lostGrants() (states []doctor.Service) {
 	if r.space == nil || r.space.contract.Policy {
 		return nil
 	}
-	c, err := space.StoredContract(r.space.dir, r.space.name)
+	c, err := record.StoredContract(r.space.dir, r.space.name)
 	if err != nil {
 		return []doctor.Service{{Name: "contract", Status: doctor.Skip, Got: problem.Redact(err.Error()), Hint: "provision the space again"}}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
@@ -42,13 +43,13 @@ type Rounds struct {
 
 // OfSpace returns the rounds for a space of a directory, with the directory's own credential. name may be "" for its only space.
 func OfSpace(env *space.Env, dir, name string, servers connect.Servers) (*Rounds, error) {
-	_, _, err := space.OpenRecorded(dir, name)
+	_, _, err := record.Open(dir, name)
 	if err != nil {
 		return nil, err
 	}
 	r := Request{Dir: dir, Ours: true, Servers: servers.Expected, Clusters: servers.Clusters, Timeout: servers.Timeout}
-	place := space.Place{Dir: dir, Named: true, Space: name}
-	if r.Contract, r.Topology, r.Space, err = (space.Choice{}).LoadFor(place, space.MustExist); err != nil {
+	place := record.Place{Dir: dir, Named: true, Space: name}
+	if r.Contract, r.Topology, r.Space, err = (record.Choice{}).LoadFor(place, record.MustExist); err != nil {
 		return nil, err
 	}
 	r.Basis = r.BasisOf("")
@@ -74,7 +75,7 @@ func (r *Rounds) Open() error {
 func (r *Rounds) refresh() error {
 	r.Renew()
 	var jwts []string
-	if d, _ := space.OpenIfMade(r.Request.Dir); d != nil { // New reports errors
+	if d, _ := record.OpenIfMade(r.Request.Dir); d != nil { // New reports errors
 		jwts, _ = d.JWTs()
 	}
 	if r.Case != nil && slices.Equal(jwts, r.jwts) {

@@ -20,6 +20,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
@@ -31,7 +33,7 @@ type Seen struct {
 }
 
 // PlaneCheck asks a space's authority plane and the processes around it. Its hints end their commands with flags.
-type PlaneCheck func(ctx context.Context, r *space.Resident, seen Seen, flags string) []doctor.Service
+type PlaneCheck func(ctx context.Context, r *servicehandle.Resident, seen Seen, flags string) []doctor.Service
 
 // seen reads a snapshot. It asks the servers once more before it says that a consumer is missing, which may be newer than the snapshot.
 func (r *Rounds) seen(ctx context.Context, s *doctor.Snapshot) Seen {
@@ -116,7 +118,7 @@ func (r *Rounds) plane(ctx context.Context, servers connect.Servers, s *doctor.S
 	servers.Timeout = r.wait()
 	quiet := *r.Env
 	quiet.Notes = io.Discard // the doctor has given the directory's warnings
-	resident, err := space.Reside(&quiet, space.On(servers, r.Request.Dir, r.Request.Space))
+	resident, err := servicehandle.Open(&quiet, space.On(servers, r.Request.Dir, r.Request.Space))
 	if err != nil {
 		return []doctor.Service{{Name: "plane", Status: doctor.Skip, Got: problem.Redact(err.Error()), Hint: exit.Advice(err)}}
 	}
@@ -153,7 +155,7 @@ func (r *Rounds) sentinel(s *doctor.Snapshot, account string) []doctor.Service {
 	}
 	const renew = "run cotalctl callout provision again, as it was set up, and give all clients the new " + calloutkeys.SentinelFile
 	path := filepath.Join("callout", calloutkeys.SentinelFile) // where callout provision writes it by default
-	file, err := space.ReadHeld(path, path)
+	file, err := record.ReadHeld(path, path)
 	switch {
 	case err != nil || file.Parsed == nil || file.Parsed.Claims.IssuerAccount != account:
 		return []doctor.Service{{Name: "sentinel", Status: doctor.Pass, Got: "not checked: the callout's account has revocations, and " + path +

@@ -45,7 +45,7 @@ var notLasting = map[string]string{
 	"internal/core/provision/conn.go":               brief,
 	"internal/core/space/dialer.go":                 brief,
 	"internal/core/space/doctorinput/space.go":      brief,
-	"internal/core/space/rotate_key_probe.go":       brief,
+	"internal/core/rotate/probe.go":                 brief,
 	"internal/login/access/connect.go":              brief,
 	"internal/login/verify/trial_login.go":          brief,
 	"internal/proto/aep/aepd/aepd.go":               passesOn,

@@ -17,6 +17,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
@@ -111,7 +112,7 @@ func TestMaxBytesBoundsMessages(t *testing.T) {
 	t.Parallel()
 	const bound, size, writes = 1 << 20, 100 << 10, 15
 	s := newMessaging(t, 1)
-	natstest.OK(t, s.Resident.Holders(space.Principal).Provision(t.Context(), person("mia", nil)))
+	natstest.OK(t, s.Resident.Holders(record.Principal).Provision(t.Context(), person("mia", nil)))
 	before := s.info("CHAT").Config.MaxBytes
 	changed := s.provision(keydir.Limits{MaxBytes: bound})
 	if d := cmp.Diff([]string{"update CHAT_main", "update DLV_main", "update DM_main", "update INBOX_main", "update TASK_main"}, changed); d != "" || before != -1 {
@@ -209,7 +210,7 @@ func (s *messaging) makeFormer(actors ...string) {
 // withOneReplica provisions principals as a contract did that gave one of their durables one replica.
 func (s *messaging) withOneReplica(consumer string, actors ...string) {
 	s.t.Helper()
-	holders := s.Resident.Holders(space.Principal)
+	holders := s.Resident.Holders(record.Principal)
 	former, durable := *holders.Space.Contract, *holders.Space.Contract.Consumers[consumer]
 	former.Consumers, durable.Replicas = maps.Clone(former.Consumers), 1
 	former.Consumers[consumer], holders.Space.Contract = &durable, &former

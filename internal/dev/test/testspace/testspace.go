@@ -16,6 +16,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -39,7 +41,7 @@ type Space struct {
 	URL       string // lists all servers
 	Dir       string
 	Processes []*natstest.Process // set only if Options.Processes is
-	Resident  *space.Resident
+	Resident  *servicehandle.Resident
 	Env       *space.Env
 	Request   space.Request   // names the space and its servers
 	Context   context.Context // ends after the test's cleanups, unlike the test's own
@@ -59,13 +61,13 @@ func New(t testing.TB, o Options) *Space {
 	folder := t.TempDir()
 	s := &Space{t: t, Dir: filepath.Join(folder, ".cotal"), Context: life, port: -1,
 		Env: &space.Env{Context: life, Now: time.Now, Rand: rand.Reader, Notes: io.Discard}}
-	s.Request = space.Request{Dir: s.Dir, Name: o.Name, Timeout: Patience, Settings: o.Settings, Choice: space.Choice{Contract: o.Contract, Topology: o.Topology}}
+	s.Request = space.Request{Dir: s.Dir, Name: o.Name, Timeout: Patience, Settings: o.Settings, Choice: record.Choice{Contract: o.Contract, Topology: o.Topology}}
 	if o.Contract == "aep-0.1" {
 		s.Request.Limits.MaxBytes = 1 << 30 // the contract's 8 GiB would need 11 GiB of free disk
 	}
 	s.startServers(cmp.Or(o.Servers, 1), o.Processes)
 	s.Request.Server = s.URL
-	s.Resident = natstest.Must(space.Reside(s.Env, s.Request))(s.t)
+	s.Resident = natstest.Must(servicehandle.Open(s.Env, s.Request))(s.t)
 	return s
 }
 
@@ -94,12 +96,12 @@ func (s *Space) startServers(n int, processes bool) {
 }
 
 // Another provisions a further space like this one, in the same directory and on the same servers.
-func (s *Space) Another(name string) *space.Resident {
+func (s *Space) Another(name string) *servicehandle.Resident {
 	s.t.Helper()
 	request := s.Request
 	request.Name = name
 	natstest.OK(s.t, s.provision(request))
-	return natstest.Must(space.Reside(s.Env, request))(s.t)
+	return natstest.Must(servicehandle.Open(s.Env, request))(s.t)
 }
 
 func (s *Space) provision(request space.Request) error {
@@ -145,14 +147,14 @@ func AwaitServers(s *Space) {
 // profile's own.
 func (s *Space) Creds(profile, account string, params map[string]any) []byte {
 	s.t.Helper()
-	minted := natstest.Must(s.Resident.Mint(s.Context, space.Duty{Profile: profile, Account: account, Values: params}))(s.t)
+	minted := natstest.Must(s.Resident.Mint(s.Context, servicehandle.Duty{Profile: profile, Account: account, Values: params}))(s.t)
 	return minted.Text
 }
 
 // Dial connects natively, with a credential as for [Space.Creds]. The connection outlasts a restart of the servers.
 func (s *Space) Dial(profile, account string, params map[string]any, options ...nats.Option) *nats.Conn {
 	s.t.Helper()
-	conn := natstest.Must(s.Resident.Dial(s.Context, space.Duty{Profile: profile, Account: account, Values: params}, options...))(s.t)
+	conn := natstest.Must(s.Resident.Dial(s.Context, servicehandle.Duty{Profile: profile, Account: account, Values: params}, options...))(s.t)
 	s.t.Cleanup(conn.Close)
 	return conn
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/aep/aepd"
 )
@@ -64,7 +65,7 @@ func (s *setup) lacksLogins() bool {
 
 // findSpace chooses the space's name, and provisions the space if the directory has no record of it.
 func (s *setup) findSpace() error {
-	names, err := space.SpacesIn(s.Dir)
+	names, err := record.SpacesIn(s.Dir)
 	if err != nil {
 		return err
 	}
@@ -80,7 +81,7 @@ func (s *setup) findSpace() error {
 	} else if s.Space == "" && len(names) == 1 {
 		s.name = names[0]
 	}
-	switch record, err := space.Recorded(s.Dir, s.name); {
+	switch record, err := record.Read(s.Dir, s.name); {
 	case err != nil:
 		return err
 	case record.Contract == "" && s.NamesServers():
@@ -102,7 +103,7 @@ const smallestLog = 32 << 20
 // never shrink the log, which could drop events.
 func (s *setup) provision(server string) error {
 	request := space.Request{Dir: s.Dir, Name: s.name, Server: server, Timeout: serve.Wait, Limits: s.Limits(),
-		Choice: space.Choice{Default: aepd.Contract}}
+		Choice: record.Choice{Default: aepd.Contract}}
 	err := serve.ProvisionQuietly(s.App, request)
 	for size := int64(2 << 30); provision.NoRoom(err) && s.MaxBytes == 0 && s.lacksLogins() && size >= smallestLog; size /= 4 {
 		request.Limits.MaxBytes = size

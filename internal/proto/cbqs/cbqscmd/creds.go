@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
@@ -80,7 +80,7 @@ func (c *cbqsCredsCmd) Run(a *app.App) error {
 // server is the URL of the directory's server, or a placeholder.
 func (c *cbqsCredsCmd) server(a *app.App) string {
 	if c.JWT == "" {
-		if dir, err := space.NewBriefMinter(a.Env(), c.Dir, c.Space); err == nil {
+		if dir, err := minting.NewBriefMinter(a.Env(), c.Dir, c.Space); err == nil {
 			if urls, _ := dir.Servers(); len(urls) > 0 {
 				return urls[0]
 			}
@@ -98,7 +98,7 @@ func (c *cbqsCredsCmd) mint(a *app.App) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	minted, err := cbqsd.MintGrant(a.Env(), space.MintRequest{Dir: c.Dir, Space: c.Space, KeyFile: c.Key}, g, s)
+	minted, err := cbqsd.MintGrant(a.Env(), minting.Request{Dir: c.Dir, Space: c.Space, KeyFile: c.Key}, g, s)
 	switch refusal, refused := errors.AsType[*cbqs.Error](err); {
 	case refused:
 		return nil, exit.Refused(err, cbqsRefusalHint(refusal))

@@ -12,6 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -56,14 +58,14 @@ func (s *setup) open(config *cbqsd.Config) error {
 }
 
 func (s *setup) fromFiles(servers connect.Servers) (cbqsd.Servers, error) {
-	c, _, err := space.Choice{Contract: cbqsd.Contract}.Load(space.Record{})
+	c, _, err := record.Choice{Contract: cbqsd.Contract}.Load(record.Record{})
 	return cbqsd.FromFiles(cbqsd.Files{Server: servers.URLs, Space: cmp.Or(s.Space, "main"), Options: servers.Options, Contract: c,
 		Plugin: map[string]string{"store": s.Creds, "front": s.FrontCreds}, Doctor: s.DoctorCreds}), err
 }
 
 func (s *setup) fromDir(servers connect.Servers, config *cbqsd.Config) error {
 	request := space.On(servers, s.Dir, "")
-	request.Choice = space.Choice{Default: cbqsd.Contract}
+	request.Choice = record.Choice{Default: cbqsd.Contract}
 	if err := s.findSpace(&request); err != nil {
 		return err
 	}
@@ -85,7 +87,7 @@ func (s *setup) fromDir(servers connect.Servers, config *cbqsd.Config) error {
 		s.KeepSystem(s.Dir, request.Server, request.Options)
 	}
 	request.Timeout = 5 * time.Second
-	resident, err := space.Reside(s.App.Env(), request)
+	resident, err := servicehandle.Open(s.App.Env(), request)
 	if err != nil {
 		return err
 	}
@@ -97,7 +99,7 @@ func (s *setup) fromDir(servers connect.Servers, config *cbqsd.Config) error {
 
 // findSpace chooses the space's name, and provisions the space if the directory has no record of it.
 func (s *setup) findSpace(request *space.Request) error {
-	names, err := space.SpacesIn(s.Dir)
+	names, err := record.SpacesIn(s.Dir)
 	if err != nil {
 		return err
 	}
@@ -106,7 +108,7 @@ func (s *setup) findSpace(request *space.Request) error {
 	}
 	s.Space = cmp.Or(s.Space, "main") // it stays when the setup restarts, whatever spaces the directory has by then
 	request.Name = s.Space
-	switch record, err := space.Recorded(s.Dir, request.Name); {
+	switch record, err := record.Read(s.Dir, request.Name); {
 	case err != nil:
 		return err
 	case record.Contract == "" && s.NamesServers():

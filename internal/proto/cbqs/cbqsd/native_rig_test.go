@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/native"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cbqs/cbqsd"
@@ -46,7 +47,7 @@ func newNativeHolder(t *testing.T, s *cbqstest.Space, st *cbqstest.Stream, edit 
 func mintNativeHolder(t *testing.T, s *cbqstest.Space, g *cbqs.Grant, key ed25519.PrivateKey, snapshot *cbqs.Snapshot, now time.Time) *nativeHolder {
 	t.Helper()
 	env := &space.Env{Context: t.Context(), Now: func() time.Time { return now }, Rand: rand.Reader, Notes: io.Discard}
-	minted := natstest.Must(cbqsd.MintGrant(env, space.MintRequest{Dir: s.Dir}, g, snapshot))(t)
+	minted := natstest.Must(cbqsd.MintGrant(env, minting.Request{Dir: s.Dir}, g, snapshot))(t)
 	h := &nativeHolder{Prefixes: native.PrefixesOf(cbqstest.Name, g), t: t, space: s, grant: g, key: key, jwt: minted.JWT}
 	same(t, "inbox", h.Inbox, minted.Inbox)
 	return h

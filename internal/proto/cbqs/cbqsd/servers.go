@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -36,9 +37,9 @@ type Servers struct {
 }
 
 // FromDir mints each credential from a space directory, and a new one at each reconnect.
-func FromDir(r *space.Resident) Servers {
+func FromDir(r *servicehandle.Resident) Servers {
 	return Servers{Space: r.Name, Native: true, Check: r.CheckStorage, Dial: func(ctx context.Context, account string) (*nats.Conn, error) {
-		return r.Dial(ctx, space.Duty{Profile: pluginProfile, Account: account}, buffering)
+		return r.Dial(ctx, servicehandle.Duty{Profile: pluginProfile, Account: account}, buffering)
 	}}
 }
 

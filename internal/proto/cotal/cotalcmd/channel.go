@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/overview"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -107,7 +107,7 @@ func (c *ChannelCmd) asOperator(a *app.App, edits bool, add func(string, wire.Ch
 	}
 	ctx, cancel := c.bounded(a)
 	defer cancel()
-	nc, err := r.Dial(ctx, space.Duty{Profile: "channel-writer"})
+	nc, err := r.Dial(ctx, servicehandle.Duty{Profile: "channel-writer"})
 	if err != nil {
 		return err
 	}

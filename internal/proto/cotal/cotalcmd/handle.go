@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/endpointfile"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/handles"
 	"github.com/cotalctl/cotalctl/wire"
@@ -73,7 +73,7 @@ func (c *HandleCompileCmd) Run(a *app.App) error {
 	if err != nil {
 		return handles.Faults(c.File, err)
 	}
-	ct, topology, _, err := c.LoadFor(a, c.Dir, handle.Space, space.MayBeFree)
+	ct, topology, _, err := c.LoadFor(a, c.Dir, handle.Space, record.MayBeFree)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
@@ -19,7 +20,7 @@ type PlaneFlags struct {
 
 // Client returns a client of the operator's socket.
 func (f PlaneFlags) Client(a *app.App) (*api.Client, error) {
-	dir, record, err := space.OpenRecorded(f.Dir, f.Space)
+	dir, record, err := record.Open(f.Dir, f.Space)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +41,7 @@ func (f PlaneFlags) perhapsForgotten(a *app.App, err error) error {
 }
 
 func (f PlaneFlags) checkGap(a *app.App, done string) error {
-	dir, record, err := space.OpenRecorded(f.Dir, f.Space)
+	dir, record, err := record.Open(f.Dir, f.Space)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
 )
@@ -23,9 +24,9 @@ func (planeEnableCmd) Help() string {
 
 // Run enables the planes. It checks all spaces before it changes any of them.
 func (c *planeEnableCmd) Run(a *app.App) error {
-	var found []*space.Resident
+	var found []*servicehandle.Resident
 	for _, name := range c.Spaces {
-		s, err := space.Reside(a.Env(), space.Request{Dir: c.Dir, Name: name, Timeout: serve.Wait})
+		s, err := servicehandle.Open(a.Env(), space.Request{Dir: c.Dir, Name: name, Timeout: serve.Wait})
 		if err == nil {
 			err = plane.CanEnable(s)
 		}

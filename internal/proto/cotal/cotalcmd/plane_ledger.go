@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -50,7 +51,7 @@ func (Plane) EnterHosts(env *space.Env, r space.Request) error {
 }
 
 // Processes implements [app.Plane].
-func (Plane) Processes(ctx context.Context, r *space.Resident, seen doctorinput.Seen, flags string) []doctor.Service {
+func (Plane) Processes(ctx context.Context, r *servicehandle.Resident, seen doctorinput.Seen, flags string) []doctor.Service {
 	return overview.Processes(ctx, r, seen, flags)
 }
 

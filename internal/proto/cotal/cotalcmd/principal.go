@@ -12,6 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -57,7 +59,7 @@ func (c *PrincipalActivateCmd) Run(a *app.App) error {
 		return err
 	}
 	c.Await(a)
-	s, err := space.Reside(a.Env(), space.Request{Dir: c.Dir, Name: c.Space})
+	s, err := servicehandle.Open(a.Env(), space.Request{Dir: c.Dir, Name: c.Space})
 	if err != nil {
 		return err
 	}
@@ -77,8 +79,8 @@ func (c *PrincipalActivateCmd) Run(a *app.App) error {
 }
 
 // Activation returns what the flags ask the plane to activate.
-func (c *PrincipalActivateCmd) Activation(o api.Operation, ct *contract.Contract, name string, p space.Params) (none api.Activation, err error) {
-	agent, err := space.FindProfile(ct, "agent")
+func (c *PrincipalActivateCmd) Activation(o api.Operation, ct *contract.Contract, name string, p record.Params) (none api.Activation, err error) {
+	agent, err := record.FindProfile(ct, "agent")
 	if err != nil {
 		return none, err
 	}

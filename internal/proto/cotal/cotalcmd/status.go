@@ -13,6 +13,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/overview"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
@@ -38,7 +40,7 @@ func (f viewerFlags) checkSpace(conn *cotal.Conn) error {
 }
 
 // reside opens the space of the directory, on its running servers.
-func (f viewerFlags) reside(a *app.App) (*space.Resident, error) {
+func (f viewerFlags) reside(a *app.App) (*servicehandle.Resident, error) {
 	ask, name := f.Ask(workspace.Remembered, f.Timeout), f.Space
 	if wire.IsLink(f.Server) {
 		link, err := wire.ParseLink(f.Server)
@@ -50,7 +52,7 @@ func (f viewerFlags) reside(a *app.App) (*space.Resident, error) {
 		}
 		ask.URL, name = link.Server, link.Space
 	}
-	if _, _, err := space.OpenRecorded(f.Dir, name); err != nil {
+	if _, _, err := record.Open(f.Dir, name); err != nil {
 		return nil, err
 	}
 	servers, err := workspace.Local(f.Dir).Servers(a.Ctx, ask)
@@ -60,7 +62,7 @@ func (f viewerFlags) reside(a *app.App) (*space.Resident, error) {
 	if servers.URLs, err = workspace.OrBroker(a.Ctx, servers.URLs, f.Dir); err != nil {
 		return nil, err
 	}
-	r, err := space.Reside(a.Env(), space.On(servers, f.Dir, name))
+	r, err := servicehandle.Open(a.Env(), space.On(servers, f.Dir, name))
 	if err == nil && r.Contract.Profiles["channel-writer"] == nil {
 		return nil, exit.Refused(fmt.Errorf("space %s has the contract %s, not Cotal v0.5", r.Name, r.Contract.Name), "cotalctl doctor checks any space")
 	}
@@ -91,7 +93,7 @@ func (c *StatusCmd) Run(a *app.App) error {
 		return err
 	}
 	var plane *api.Client
-	if record, _ := space.Recorded(c.Dir, r.Name); record.Plane { // reside has just read it
+	if record, _ := record.Read(c.Dir, r.Name); record.Plane { // reside has just read it
 		plane = api.Operator(r.Dir.Path(), r.Name)
 	}
 	o, err := overview.Open(a.Ctx, r, plane)

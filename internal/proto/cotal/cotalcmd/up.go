@@ -13,6 +13,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/host"
@@ -140,28 +142,28 @@ func (c *UpCmd) serveAll(life context.Context, a *app.App, parts host.Parts, sta
 
 // provision creates the space, or completes it after an interrupted run. A space that has a plane is left unchanged.
 func (c *UpCmd) provision(a *app.App) error {
-	if d, _ := space.OpenIfMade(c.Dir); d != nil && d.Guest() { // SpacesIn reports a directory that cannot be opened
+	if d, _ := record.OpenIfMade(c.Dir); d != nil && d.Guest() { // SpacesIn reports a directory that cannot be opened
 		return space.RefuseGuest(d, "run a broker of its own", "run cotalctl plane serve and cotalctl services serve beside its servers")
 	}
-	names, err := space.SpacesIn(c.Dir)
+	names, err := record.SpacesIn(c.Dir)
 	if err != nil || c.All && len(names) > 0 {
 		return err
 	} else if c.Space == "" && len(names) == 0 {
 		c.Space = "main"
 	}
-	record, err := space.Recorded(c.Dir, c.Space)
+	rec, err := record.Read(c.Dir, c.Space)
 	if c.Space == "" {
-		_, record, err = space.OpenRecorded(c.Dir, "")
-		c.Space = record.Space
+		_, rec, err = record.Open(c.Dir, "")
+		c.Space = rec.Space
 	}
-	if err != nil || record.Plane || record.Away != "" {
+	if err != nil || rec.Plane || rec.Away != "" {
 		return err
 	}
-	request := space.Request{Dir: c.Dir, Name: c.Space, Timeout: serve.Wait, Choice: space.Choice{Default: spaces.DefaultContract}}
+	request := space.Request{Dir: c.Dir, Name: c.Space, Timeout: serve.Wait, Choice: record.Choice{Default: spaces.DefaultContract}}
 	if err := serve.ProvisionQuietly(a, request); err != nil || !c.All {
 		return err
 	}
-	made, err := space.Reside(a.Env(), request)
+	made, err := servicehandle.Open(a.Env(), request)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
@@ -23,7 +23,7 @@ import (
 func TestDamagedCredentialsLeaveTheSessionUp(t *testing.T) {
 	s := testspace.New(t, testspace.Options{Name: "main", Contract: "cotal-v0.5"})
 	own := natstest.Must(s.Resident.Sign(t.Context(),
-		space.Duty{Profile: "evictor", Values: map[string]any{"instance": strings.Repeat("a", 26), "epoch": "0"}}))(t)
+		servicehandle.Duty{Profile: "evictor", Values: map[string]any{"instance": strings.Repeat("a", 26), "epoch": "0"}}))(t)
 	good := map[string][]byte{
 		"evictor":  natstest.Must(own.Creds())(t),
 		"observer": natstest.Must(os.ReadFile(filepath.Join(s.Dir, "creds", "membership-observer.creds")))(t),

@@ -14,6 +14,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
@@ -28,12 +30,12 @@ func HasCreds(dir string) bool {
 
 // fromDirectory fills in the space, its accounts, and the system credentials that were not named.
 func (c *Config) fromDirectory() error {
-	dir, record, err := space.OpenRecorded(c.Dir, c.Space)
+	dir, rec, err := record.Open(c.Dir, c.Space)
 	if err != nil {
 		return err
 	}
-	c.Space = record.Space
-	contract, _, err := space.Choice{}.Load(record)
+	c.Space = rec.Space
+	contract, _, err := record.Choice{}.Load(rec)
 	if err != nil {
 		return err
 	}
@@ -62,7 +64,7 @@ func (c *Config) fromDirectory() error {
 func (p *Process) mint() (credential, error) {
 	c := credential{profile: serveProfile}
 	env := &space.Env{Context: context.Background(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
-	minter, err := space.NewBriefMinter(env, p.config.Dir, p.config.Space)
+	minter, err := minting.NewBriefMinter(env, p.config.Dir, p.config.Space)
 	if err != nil {
 		return c, err
 	}

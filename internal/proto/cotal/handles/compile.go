@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -23,7 +23,7 @@ func Placed(file string, h *wire.Handle, path string) problem.Pos {
 // Compile compiles the profile for a handle's parameters.
 func Compile(ct *contract.Contract, topology *contract.Topology, profile *contract.Profile,
 	in compile.Input) (*compile.PermissionSet, *compile.Scope, error) {
-	account, err := space.AccountOf(ct, topology, profile, "")
+	account, err := record.AccountOf(ct, topology, profile, "")
 	if err != nil {
 		return nil, nil, err
 	}

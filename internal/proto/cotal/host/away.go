@@ -10,21 +10,21 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // recordInterval is how often a space's record is polled.
 const recordInterval = 200 * time.Millisecond
 
-// record is a space's record as it was last read.
-type record struct {
+// watchedRecord is a space's record as it was last read.
+type watchedRecord struct {
 	keydir.SpaceInfo
 	file    os.FileInfo
 	damaged bool // the last update failed
 }
 
 // update reads the record again if its file has changed. On an error it keeps the old record, and logs that once.
-func (r *record) update(dir *keydir.Dir, name string, log *slog.Logger) (err error) {
+func (r *watchedRecord) update(dir *keydir.Dir, name string, log *slog.Logger) (err error) {
 	defer func() {
 		if err != nil && r.file != nil && !r.damaged {
 			log.Error("the space's record cannot be read again", "space", name, "error", err)
@@ -37,7 +37,7 @@ func (r *record) update(dir *keydir.Dir, name string, log *slog.Logger) (err err
 	}
 	info, err := dir.Space(name)
 	if err == nil {
-		*r = record{SpaceInfo: info, file: file}
+		*r = watchedRecord{SpaceInfo: info, file: file}
 	}
 	return err
 }
@@ -53,12 +53,12 @@ type Watch struct {
 // WhileHere runs serve while the space is not marked Away. Setting the mark cancels serve's context, and clearing it runs serve again.
 // serve gets the name of the space, which stays the same when the directory gets more spaces.
 func (w Watch) WhileHere(ctx context.Context, serve func(ctx context.Context, space string) error) error {
-	dir, found, err := space.OpenRecorded(w.Dir, w.Space)
+	dir, found, err := record.Open(w.Dir, w.Space)
 	if err != nil {
 		return err
 	}
 	w.Space = found.Space
-	var r record
+	var r watchedRecord
 	await := func(ctx context.Context, away bool) bool {
 		for {
 			if r.update(dir, w.Space, w.Log) == nil && (r.Away != "") == away {
@@ -93,7 +93,7 @@ func (w Watch) WhileHere(ctx context.Context, serve func(ctx context.Context, sp
 		}()
 		err := serve(here, w.Space)
 		leave()
-		if away := <-left || errors.Is(err, space.ErrAway) || r.update(dir, w.Space, w.Log) == nil && r.Away != ""; !away || ctx.Err() != nil {
+		if away := <-left || errors.Is(err, record.ErrAway) || r.update(dir, w.Space, w.Log) == nil && r.Away != ""; !away || ctx.Err() != nil {
 			return err
 		} else if err != nil && !errors.Is(err, context.Canceled) {
 			w.Log.Warn("not released cleanly", "space", w.Space, "error", err)

@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
@@ -56,7 +56,7 @@ type Host struct {
 
 // entry is a space of the directory.
 type entry struct {
-	record
+	watchedRecord
 	stop  context.CancelFunc // set while a goroutine serves the space, or tries to
 	tried bool               // the first start has succeeded or failed
 	// These fields, like stop and tried, are guarded by Host.mu.
@@ -71,7 +71,7 @@ type entry struct {
 func New(p Parts) (*Host, error) {
 	dir, err := keydir.Open(p.Plane.Space.Dir)
 	if errors.Is(err, keydir.ErrNotMade) {
-		err = space.NoDir(p.Plane.Space.Dir, keydir.ErrNotMade)
+		err = record.NoDir(p.Plane.Space.Dir, keydir.ErrNotMade)
 	}
 	p.Plane.Recheck = recheck
 	p.Plane.Space.Options = append(slices.Clip(p.Plane.Space.Options), (&lasting.Pings{Every: time.Second}).Share)

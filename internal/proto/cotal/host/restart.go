@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // Restart calls serve until ctx ends. A plane cannot outlive the connections of its claim (§13.13), but its process can start the next one.
@@ -24,7 +24,7 @@ func Restart(ctx context.Context, log *slog.Logger, serve func(ready func()) err
 		switch refusal, _ := errors.AsType[*exit.Error](err); {
 		case ctx.Err() != nil && ended != nil && !worked:
 			return nil
-		case ctx.Err() != nil || ended == nil || errors.Is(err, space.ErrAway) || errors.Is(err, claim.ErrDamaged):
+		case ctx.Err() != nil || ended == nil || errors.Is(err, record.ErrAway) || errors.Is(err, claim.ErrDamaged):
 			return err
 		case errors.Is(err, claim.ErrHeld): // another plane has replaced this one
 			return ended

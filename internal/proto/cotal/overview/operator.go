@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -39,7 +39,7 @@ type Operator struct {
 }
 
 // Open logs in with profiles that the space's services have too. It never writes.
-func Open(ctx context.Context, r *space.Resident, plane *api.Client) (o *Operator, err error) {
+func Open(ctx context.Context, r *servicehandle.Resident, plane *api.Client) (o *Operator, err error) {
 	o = &Operator{space: ep.Space(r.Name), plane: plane}
 	dial := func(profile, account string, values map[string]any) (nc *nats.Conn) {
 		if err == nil {
@@ -65,7 +65,7 @@ func Open(ctx context.Context, r *space.Resident, plane *api.Client) (o *Operato
 
 // look connects to read. Such a connection serves nothing. It has a principal of its own, so that it is in the way of no takeover of the
 // services.
-func look(ctx context.Context, r *space.Resident, profile, account string, values map[string]any) (*nats.Conn, error) {
+func look(ctx context.Context, r *servicehandle.Resident, profile, account string, values map[string]any) (*nats.Conn, error) {
 	nobody := strings.Repeat("0", 26)
 	own := map[string]any{"owner": wire.OpenOwner, "actor": "status", "uid": nobody, "instance": nobody, "epoch": "1"}
 	if len(r.Topology.Accounts) == 1 {
@@ -76,7 +76,7 @@ func look(ctx context.Context, r *space.Resident, profile, account string, value
 			values[p.Name] = own[p.Name]
 		}
 	}
-	return r.Dial(ctx, space.Duty{Profile: profile, Account: account, Values: values})
+	return r.Dial(ctx, servicehandle.Duty{Profile: profile, Account: account, Values: values})
 }
 
 // Close closes the connections.

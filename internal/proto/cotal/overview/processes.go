@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
@@ -23,7 +23,7 @@ import (
 
 // Processes says whether the plane, the services and the evictor of a space work, for the doctor. It also goes by the names of the
 // broker's connections: the plane's socket is on one machine only, and the lease of a killed copy lasts for another 10 s.
-func Processes(ctx context.Context, r *space.Resident, seen doctorinput.Seen, flags string) []doctor.Service {
+func Processes(ctx context.Context, r *servicehandle.Resident, seen doctorinput.Seen, flags string) []doctor.Service {
 	evicts := seen.Connected(func(name string) bool { return strings.HasPrefix(name, evictord.ClientName) })
 	evictor := doctor.Service{Name: "evictor", Status: doctor.Pass, Got: "connected"}
 	startEvictor := "cotalctl plane evictor" + flags
@@ -38,7 +38,7 @@ func Processes(ctx context.Context, r *space.Resident, seen doctorinput.Seen, fl
 	client := api.Operator(r.Dir.Path(), r.Name)
 	_, err := api.Show.Call(ctx, client, api.Who{Name: registration.Services.Dot()})
 	_, answered := errors.AsType[*api.Error](err)
-	switch claims := seen.Connected(func(name string) bool { return name == space.DutyName(barrierProfile) }); {
+	switch claims := seen.Connected(func(name string) bool { return name == servicehandle.DutyName(barrierProfile) }); {
 	case !claims:
 		plane.Got, plane.Hint = "down, so nobody gets a login token or is activated", "start it: "+startPlane
 	case errors.Is(err, api.ErrNoPlane):
@@ -94,7 +94,7 @@ func undelivered(ledger []api.Principal, seen doctorinput.Seen, directory string
 }
 
 // leaseLapsed reports whether the lease is known to have no holder. A directory without the signing key cannot read it.
-func leaseLapsed(ctx context.Context, r *space.Resident) bool {
+func leaseLapsed(ctx context.Context, r *servicehandle.Resident) bool {
 	nc, err := look(ctx, r, "supervisor", duty.InAuthority, map[string]any{})
 	if err != nil {
 		return false

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -74,7 +75,7 @@ func (r *readerFile) current() ([]byte, error) {
 	if s.config.Env.Now().Before(r.due) && account.Claims.ID == r.account {
 		return r.text, nil
 	}
-	cred, err := s.space.Sign(s.life, space.Duty{Profile: readerProfile})
+	cred, err := s.space.Sign(s.life, servicehandle.Duty{Profile: readerProfile})
 	if err != nil {
 		return nil, err
 	}

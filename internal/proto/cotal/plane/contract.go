@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/needs"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
@@ -20,7 +21,7 @@ import (
 
 // edition is a version of the space's contract, with the rules that admit logins under it.
 type edition struct {
-	*space.Resident
+	*servicehandle.Resident
 	rules   *login.Rules
 	fetched sync.Map // the last api.File of each incarnation; see fetch
 }
@@ -29,7 +30,7 @@ type edition struct {
 func (s *Server) issuing() *edition { return s.edition.Load() }
 
 // readRules loads the plane's logins file with the contract in force.
-func (s *Server) readRules(r *space.Resident) (*edition, error) {
+func (s *Server) readRules(r *servicehandle.Resident) (*edition, error) {
 	text := loginsFile(r.Contract, r.Topology, r.Name, s.url)
 	rules, err := loader.Parse(s.path(loginsName), text, loader.Options{Dir: r.Dir.Path(), Provisioned: true})
 	if err != nil {
@@ -61,7 +62,7 @@ func (s *Server) followContract() {
 }
 
 func (s *Server) takeUp() error {
-	r, err := space.Reside(s.config.Env, s.config.Space)
+	r, err := servicehandle.Open(s.config.Env, s.config.Space)
 	if err == nil {
 		err = checkContract(r)
 	}

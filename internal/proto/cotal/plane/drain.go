@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/services/drain"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -22,7 +22,7 @@ func (s *Server) newDrainer(oracle *evictor.Client) *drain.Drainer {
 			if err := s.claim.Err(); err != nil {
 				return nil, err
 			}
-			return s.dial(ctx, space.Duty{Profile: profile, Values: params}, options...)
+			return s.dial(ctx, servicehandle.Duty{Profile: profile, Values: params}, options...)
 		},
 		Evict: func(ctx context.Context, principal string) error {
 			_, err := oracle.Evict(ctx, principal)

@@ -10,12 +10,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-func checkContract(r *space.Resident) error {
+func checkContract(r *servicehandle.Resident) error {
 	for _, name := range []string{agentProfile, authProfile, "auth-barrier", readerProfile} {
 		if r.Contract.Profiles[name] == nil {
 			return exit.Refused(fmt.Errorf("the contract %s of space %s has no profile %s", r.Contract.Name, r.Name, name),
@@ -26,13 +27,13 @@ func checkContract(r *space.Resident) error {
 }
 
 // hasOtherCallout reports whether the space has a callout whose keys the plane lacks.
-func hasOtherCallout(r *space.Resident, info keydir.SpaceInfo) bool {
+func hasOtherCallout(r *servicehandle.Resident, info keydir.SpaceInfo) bool {
 	_, err := os.Stat(folderPath(r, calloutkeys.KeysFile))
 	return os.IsNotExist(err) && info.Callout
 }
 
 // CanEnable refuses a space whose plane could not start.
-func CanEnable(r *space.Resident) error {
+func CanEnable(r *servicehandle.Resident) error {
 	info, err := r.Dir.Space(r.Name)
 	if err != nil {
 		return err
@@ -44,11 +45,11 @@ func CanEnable(r *space.Resident) error {
 }
 
 // Enable permanently marks a space as having a plane. The plane's next start provisions any missing part of the callout.
-func Enable(ctx context.Context, r *space.Resident) error {
+func Enable(ctx context.Context, r *servicehandle.Resident) error {
 	return r.Edit(ctx, func(info *keydir.SpaceInfo) error {
 		info.LedgerFirst = info.LedgerFirst || !info.Plane
 		info.Plane = true
-		return space.Record{SpaceInfo: *info, Dir: r.Dir.Path(), Space: r.Name}.Here()
+		return record.Record{SpaceInfo: *info, Dir: r.Dir.Path(), Space: r.Name}.Here()
 	})
 }
 
@@ -62,7 +63,7 @@ func (s *Server) warnUnledgered(info keydir.SpaceInfo) {
 		s.log.Warn("an earlier credential has no entry in the ledger", "profile", i.Profile, "hint", "revoke it with cotalctl revoke "+i.User)
 	}
 	for _, key := range info.Scoped {
-		if p := s.space.Contract.Profiles[key.Profile]; p != nil && space.Ledgered(p) {
+		if p := s.space.Contract.Profiles[key.Profile]; p != nil && record.Ledgered(p) {
 			s.log.Warn("a scoped key can sign users without an entry in the ledger", "profile", key.Profile,
 				"hint", "remove it with cotalctl deprovision scoped "+key.Name)
 		}

@@ -15,24 +15,25 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 func (s *Server) openRegistrar(ctx context.Context) error {
-	records, err := s.keep(ctx, space.Duty{Profile: "mapping-reader"})
+	records, err := s.keep(ctx, servicehandle.Duty{Profile: "mapping-reader"})
 	if err != nil {
 		return err
 	}
-	artifacts, err := s.keep(ctx, space.Duty{Profile: "contract-publisher"})
+	artifacts, err := s.keep(ctx, servicehandle.Duty{Profile: "contract-publisher"})
 	if err != nil {
 		return err
 	}
 	name := ep.Space(s.space.Name)
 	s.registrar = &registration.Registrar{Space: name, Plane: s.plane, By: self.Dot(), Now: s.config.Env.Now,
-		Registry: duty.NewRegistry(name, records, artifacts), OfEndpoint: durables{s, space.Endpoint}, OfInstance: durables{s, space.Instance},
+		Registry: duty.NewRegistry(name, records, artifacts), OfEndpoint: durables{s, record.Endpoint}, OfInstance: durables{s, record.Instance},
 		TraitKey: func(generation int) (nkeys.KeyPair, error) { return s.keys.traitKey(generation) }, // the keys are loaded later
 		Connect:  s.connect,
 		Drain:    s.drainer.Policy,
@@ -129,11 +130,11 @@ func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wi
 		grants = kept
 	}
 	serve := registration.ServeParams(in.Definition.Endpoint, c, who, ep.Incarnation{Instance: who.Actor, Epoch: 1})
-	if _, err := s.issuing().Sign(ctx, space.Duty{Profile: serveProfile, Values: serve, TTL: in.TTL, KeyParam: "credential"}); err != nil {
+	if _, err := s.issuing().Sign(ctx, servicehandle.Duty{Profile: serveProfile, Values: serve, TTL: in.TTL, KeyParam: "credential"}); err != nil {
 		return nil, badRequest(err)
 	}
 	agent := agentDuty(wire.Holder{Principal: who, LifecycleUID: newID()}, grants, 0)
-	if err := s.issuing().Holders(space.Principal).Check(agent.Values); err != nil {
+	if err := s.issuing().Holders(record.Principal).Check(agent.Values); err != nil {
 		return nil, badRequest(err)
 	}
 	return grants, s.rehearse(ctx, api.Operation{TTL: in.TTL}, who, grants)

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -44,7 +44,7 @@ func (s *Server) fetch(ctx context.Context, _ api.Done) (none api.File, err erro
 		return none, api.Errorf(api.FailedPrecondition, "a takeover revokes them", "%s already has %d valid credentials", who.Dot(), maxFetched)
 	}
 	var out api.Outcome
-	if err := s.mintFile(ctx, status, h, space.Duty{Fetched: true, TTL: s.config.FetchedTTL}, &out); err != nil {
+	if err := s.mintFile(ctx, status, h, servicehandle.Duty{Fetched: true, TTL: s.config.FetchedTTL}, &out); err != nil {
 		return none, err
 	}
 	file := api.File{Creds: out.Creds, Expires: out.Expires}

@@ -12,11 +12,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/core/mint"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 )
 
 // Files in the plane's folder, in addition to those that callout provision writes.
@@ -29,7 +30,7 @@ const (
 // path names a file in the plane's folder.
 func (s *Server) path(name string) string { return folderPath(s.space, name) }
 
-func folderPath(r *space.Resident, name string) string {
+func folderPath(r *servicehandle.Resident, name string) string {
 	return filepath.Join(r.Dir.Path(), "spaces", r.Name, "plane", name)
 }
 
@@ -99,7 +100,7 @@ func (s *Server) writeFiles() (err error) {
 
 func (s *Server) provisionCallout(ctx context.Context) error {
 	env, at := s.config.Env, s.config.Space
-	rollout, err := space.Target{Dir: at.Dir}.PlanCallout(calloutsetup.Request{
+	rollout, err := spacedir.Target{Dir: at.Dir}.PlanCallout(calloutsetup.Request{
 		Request: target.Request{Policy: s.issuing().rules.Contract, Out: target.Out(s.path("")), Server: at.Server, Options: at.Options,
 			Timeout: at.Timeout, Context: ctx, Now: env.Now, Rand: env.Rand, Notes: env.Notes},
 		Space: s.space.Name, Topology: s.issuing().rules.Topology, Accounts: s.issuing().rules.Accounts()})

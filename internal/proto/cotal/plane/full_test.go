@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/backlog"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -49,7 +49,7 @@ func (b smallBroker) Shutdown() error {
 func (r *rig) fill() (makeRoom func()) {
 	const subject = "cotal.main.wfj.large"
 	ctx := r.t.Context()
-	driver := natstest.Must(r.dial(ctx, space.Duty{Profile: "run-driver", Account: "authority",
+	driver := natstest.Must(r.dial(ctx, servicehandle.Duty{Profile: "run-driver", Account: "authority",
 		Values: cotal.Params{"runId": "large", "takeoverId": newID()}}))(r.t)
 	defer driver.Close()
 	for size := 256 << 10; size > 0; {
@@ -61,7 +61,7 @@ func (r *rig) fill() (makeRoom func()) {
 		}
 	}
 	return func() {
-		purger := natstest.Must(r.space.Dial(ctx, space.Duty{Profile: "run-purger", Account: "authority"}))(r.t)
+		purger := natstest.Must(r.space.Dial(ctx, servicehandle.Duty{Profile: "run-purger", Account: "authority"}))(r.t)
 		defer purger.Close()
 		request := &nats.Msg{Subject: "$JS.API.STREAM.PURGE.WFJ_main", Data: []byte(`{"filter":"` + subject + `"}`)}
 		natstest.OK(r.t, store.Request(ctx, purger, request, nil))
@@ -190,7 +190,7 @@ func TestTrimKeepsUnreadMessages(t *testing.T) {
 	r, ctx := newRigOn(t, "split", keydir.Limits{MaxBytes: 1 << 20}, builtinBroker), t.Context()
 	sender := r.agent("sender")
 	direct := store.Stream(r.admitted(withCreds(sender)), "DM_main")
-	inspector := natstest.Must(r.dial(ctx, space.Duty{Profile: "inspector", Account: "space"}))(t)
+	inspector := natstest.Must(r.dial(ctx, servicehandle.Duty{Profile: "inspector", Account: "space"}))(t)
 	defer inspector.Close()
 	stored := func() map[string]uint64 {
 		var info nats.StreamInfo
@@ -212,7 +212,7 @@ func TestTrimKeepsUnreadMessages(t *testing.T) {
 		for range 4 {
 			natstest.Must(direct.Append(ctx, "cotal.main.inst."+who.ID+"."+sender.Principal.Principal, make([]byte, 100), nil))(t)
 		}
-		nc := natstest.Must(r.dial(ctx, space.Duty{Profile: agentProfile,
+		nc := natstest.Must(r.dial(ctx, servicehandle.Duty{Profile: agentProfile,
 			Values: cotal.Params{"owner": who.Principal().Owner, "actor": c.name, "uid": p.UID}}))(t)
 		defer nc.Close()
 		queue := backlog.NewQueue(nc, "main", who, &ep.ACL{}, ep.OfDirect)

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
@@ -95,7 +95,7 @@ func (r *rig) instance() (string, creds.User) {
 	t, i, op := r.t, cotal.Instance{Endpoint: "com.acme.ci", ID: newID()}, cotal.Op{ID: newID(), By: "local.manager"}
 	natstest.OK(t, r.plane.BeginRegistration(t.Context(), op, i, wire.Principal{Owner: "local", Actor: "ci"}))
 	natstest.OK(t, r.plane.FinishRegistration(t.Context(), op, cotal.Revisions{Registration: 1}))
-	c := natstest.Must(r.space.Sign(t.Context(), space.Duty{Profile: "endpoint-serve", Values: cotal.Params{"actor": "ci", "endpoint": i.Endpoint,
+	c := natstest.Must(r.space.Sign(t.Context(), servicehandle.Duty{Profile: "endpoint-serve", Values: cotal.Params{"actor": "ci", "endpoint": i.Endpoint,
 		"instance": i.ID, "epoch": "1", "commands": []any{cotal.Params{"name": "attach", "class": "ephemeral"}}}}))(t)
 	natstest.Must(r.plane.MintInstance(t.Context(), i, 1, 1, c.JWT))(t)
 	return i.ID, natstest.Must(creds.Parse(natstest.Must(c.Creds())(t)))(t).Users[0]

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
@@ -25,12 +26,12 @@ func TestHostCredentialsAreInTheLedger(t *testing.T) {
 	env.Notes = notes
 	space.UsePlane(&env, EnterHosts)
 	unledgered := false
-	mint := func(keyFile string, ttl time.Duration) *space.Minted {
-		return natstest.Must(space.Mint(&env, space.MintRequest{Dir: r.config.Space.Dir, Profile: "inspector", KeyFile: keyFile, TTL: ttl,
+	mint := func(keyFile string, ttl time.Duration) *minting.Minted {
+		return natstest.Must(minting.Mint(&env, minting.Request{Dir: r.config.Space.Dir, Profile: "inspector", KeyFile: keyFile, TTL: ttl,
 			Server: r.config.Space.Server, Unledgered: unledgered}))(t)
 	}
-	login := func(m *space.Minted) []nats.Option { return []nats.Option{nats.UserCredentialBytes(m.Text)} }
-	entry := func(m *space.Minted) cotal.Credential {
+	login := func(m *minting.Minted) []nats.Option { return []nats.Option{nats.UserCredentialBytes(m.Text)} }
+	entry := func(m *minting.Minted) cotal.Credential {
 		all := r.shown(registration.Hosts.Dot()).Credentials
 		if i := slices.IndexFunc(all, func(c cotal.Credential) bool { return c.ID == m.PublicKey }); i >= 0 {
 			return all[i]
@@ -58,7 +59,7 @@ func TestHostCredentialsAreInTheLedger(t *testing.T) {
 	r.start(r.config)
 	natstest.Until(t, "the entry after the plane's start", func() bool { return entry(late).State == active })
 
-	bystander, all := r.admitted(withCreds(r.agent("ben"))), []*space.Minted{first, renewed, late}
+	bystander, all := r.admitted(withCreds(r.agent("ben"))), []*minting.Minted{first, renewed, late}
 	var conns []*nats.Conn
 	for _, m := range all {
 		conns = append(conns, r.admitted(login(m)))

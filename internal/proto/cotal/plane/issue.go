@@ -12,7 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cotal/creds"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/minting"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -52,7 +53,7 @@ func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epo
 		}
 	}
 	if in.Creds {
-		if err := s.mintFile(ctx, status, h, space.Duty{TTL: in.TTL}, &out); err != nil {
+		if err := s.mintFile(ctx, status, h, servicehandle.Duty{TTL: in.TTL}, &out); err != nil {
 			return out, unissued{err}
 		}
 	}
@@ -60,7 +61,7 @@ func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epo
 }
 
 // mintFile records a credential file in the ledger, and adds it to out. how has the file's lifetime, and whether a secret fetches it.
-func (s *Server) mintFile(ctx context.Context, status cotal.Status, h wire.Holder, how space.Duty, out *api.Outcome) error {
+func (s *Server) mintFile(ctx context.Context, status cotal.Status, h wire.Holder, how servicehandle.Duty, out *api.Outcome) error {
 	agent := agentDuty(h, status.Grants, how.TTL)
 	agent.Fetched = how.Fetched
 	minted, err := s.issuing().Mint(ctx, agent)
@@ -71,7 +72,7 @@ func (s *Server) mintFile(ctx context.Context, status cotal.Status, h wire.Holde
 		return err
 	}
 	note(ctx, "credential", minted.PublicKey)
-	users := []*space.Minted{minted}
+	users := []*minting.Minted{minted}
 	if endpoint, ok := status.Grants[endpointKey].(string); ok {
 		serving, err := s.mintServe(ctx, cotal.Instance{Endpoint: endpoint, ID: h.Actor}, status.Epoch, how)
 		if err != nil {
@@ -97,14 +98,14 @@ func (s *Server) rehearse(ctx context.Context, in api.Operation, who wire.Princi
 	return err
 }
 
-func agentDuty(h wire.Holder, grants cotal.Params, ttl time.Duration) space.Duty {
+func agentDuty(h wire.Holder, grants cotal.Params, ttl time.Duration) servicehandle.Duty {
 	params := paramsOf(grants)
 	params["owner"], params["actor"], params["uid"] = h.Owner, h.Actor, h.LifecycleUID
-	return space.Duty{Profile: agentProfile, Values: params, TTL: ttl, KeyParam: "credential"}
+	return servicehandle.Duty{Profile: agentProfile, Values: params, TTL: ttl, KeyParam: "credential"}
 }
 
 // credsFile builds a credential file. It includes the URLs of the broker and the plane, so that its user needs nothing else.
-func (s *Server) credsFile(users []*space.Minted, epoch uint64) (string, error) {
+func (s *Server) credsFile(users []*minting.Minted, epoch uint64) (string, error) {
 	file := creds.File{Server: cmp.Or(s.config.PublicServer, withoutLogins(s.config.Space.Server)), Plane: s.url, Pin: s.config.Pin,
 		Epoch: strconv.FormatUint(epoch, 10)}
 	for _, user := range users {
@@ -135,7 +136,7 @@ func (s *Server) issueInstance(ctx context.Context, in api.Operation, h wire.Hol
 }
 
 // mintServe mints an instance's endpoint-serve users, one for each account in which the contract grants it permissions.
-func (s *Server) mintServe(ctx context.Context, i cotal.Instance, epoch uint64, how space.Duty) (users []*space.Minted, err error) {
+func (s *Server) mintServe(ctx context.Context, i cotal.Instance, epoch uint64, how servicehandle.Duty) (users []*minting.Minted, err error) {
 	gate, err := s.plane.ShowInstance(ctx, i)
 	if err != nil {
 		return nil, err

@@ -15,7 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -26,7 +27,7 @@ const authProfile = "auth"
 var self = wire.Principal{Owner: wire.OpenOwner, Actor: "auth"}
 
 func (s *Server) openSpace(context.Context) (err error) {
-	if s.space, err = space.Reside(s.config.Env, s.config.Space); err != nil {
+	if s.space, err = servicehandle.Open(s.config.Env, s.config.Space); err != nil {
 		return err
 	}
 	s.edition.Store(&edition{Resident: s.space})
@@ -34,7 +35,7 @@ func (s *Server) openSpace(context.Context) (err error) {
 }
 
 // dial connects with one of the plane's profiles.
-func (s *Server) dial(ctx context.Context, d space.Duty, more ...nats.Option) (*nats.Conn, error) {
+func (s *Server) dial(ctx context.Context, d servicehandle.Duty, more ...nats.Option) (*nats.Conn, error) {
 	log := s.log.With("connection", d.Profile)
 	return s.space.Dial(ctx, d, append([]nats.Option{
 		nats.DisconnectErrHandler(lasting.WarnOfSilence(log)),
@@ -47,11 +48,11 @@ func (s *Server) dial(ctx context.Context, d space.Duty, more ...nats.Option) (*
 }
 
 func (s *Server) connect(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error) {
-	return s.dial(ctx, space.Duty{Profile: profile, Values: params})
+	return s.dial(ctx, servicehandle.Duty{Profile: profile, Values: params})
 }
 
 // keep is dial for a connection that lasts as long as the plane.
-func (s *Server) keep(ctx context.Context, d space.Duty) (*nats.Conn, error) {
+func (s *Server) keep(ctx context.Context, d servicehandle.Duty) (*nats.Conn, error) {
 	nc, err := s.dial(ctx, d, nats.ClosedHandler(func(nc *nats.Conn) {
 		s.end(fmt.Errorf("the server has closed the connection of %s: %v", d.Profile, nc.LastError()))
 	}))
@@ -63,7 +64,7 @@ func (s *Server) keep(ctx context.Context, d space.Duty) (*nats.Conn, error) {
 
 func (s *Server) openPlane(ctx context.Context) error {
 	uid, agent := newID(), s.space.Contract.Profiles[agentProfile]
-	auth := space.Duty{Profile: authProfile, Account: s.space.Topology.Account(agent.Name, agent.Home), Values: cotal.Params{"uid": uid}}
+	auth := servicehandle.Duty{Profile: authProfile, Account: s.space.Topology.Account(agent.Name, agent.Home), Values: cotal.Params{"uid": uid}}
 	caller, err := s.keep(ctx, auth)
 	if err != nil {
 		return err
@@ -75,7 +76,7 @@ func (s *Server) openPlane(ctx context.Context) error {
 	s.evictor = oracle
 	s.drainer = s.newDrainer(oracle)
 	s.plane, err = cotal.Open(ctx, cotal.Config{Space: s.space.Name, Claim: s.claim, Evictor: oracle, RevokeKeys: s.revokeKeys,
-		Provisioner: provisioner{durables{s, space.Principal}}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy, Drain: s.drainer.Retire,
+		Provisioner: provisioner{durables{s, record.Principal}}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy, Drain: s.drainer.Retire,
 		Connect: s.connect, Dependants: map[string][]string{registration.Services.Dot(): dependants()}})
 	if err == nil {
 		s.onClose(s.plane.Close)
@@ -86,7 +87,7 @@ func (s *Server) openPlane(ctx context.Context) error {
 func (s *Server) takeClaim(ctx context.Context, oracle *evictor.Client) (err error) {
 	s.claim, err = claim.Take(ctx, claim.Config{Space: s.space.Name, Oracle: oracle, Watch: s.config.Recheck, Own: s.config.Claims,
 		Dial: func(ctx context.Context, profile string, options ...nats.Option) (*nats.Conn, error) {
-			return s.space.Dial(ctx, space.Duty{Profile: profile}, options...)
+			return s.space.Dial(ctx, servicehandle.Duty{Profile: profile}, options...)
 		}})
 	if errors.Is(err, claim.ErrHeld) || errors.Is(err, claim.ErrUnknown) {
 		return exit.Refused(err, "")

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -88,7 +88,7 @@ func (s *Server) restoreDurables(ctx context.Context, h wire.Holder, status cota
 	}
 	params := paramsOf(status.Grants)
 	params["owner"], params["actor"], params["uid"] = h.Owner, h.Actor, h.LifecycleUID
-	return s.issuing().Holders(space.Principal).Restore(ctx, params)
+	return s.issuing().Holders(record.Principal).Restore(ctx, params)
 }
 
 func (s *Server) takeover(ctx context.Context, in api.Operation) (none api.Outcome, err error) {

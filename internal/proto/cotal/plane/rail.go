@@ -13,7 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cotal/rail"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -46,7 +46,7 @@ type railReply struct {
 // serveRail lets a manager retire a lifecycle over ep.one.auth.
 func (s *Server) serveRail(ctx context.Context) error {
 	instance := newID()
-	nc, err := s.keep(ctx, space.Duty{Profile: "auth-listener", Values: cotal.Params{"instance": instance, "epoch": "1"}})
+	nc, err := s.keep(ctx, servicehandle.Duty{Profile: "auth-listener", Values: cotal.Params{"instance": instance, "epoch": "1"}})
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
@@ -22,7 +22,7 @@ import (
 func (r *rig) askRail(actor, target, targetUID, body string) string {
 	t, uid := r.t, newID()
 	who := natstest.Must(wire.ParsePrincipal(target))(t)
-	nc := natstest.Must(r.space.Dial(t.Context(), space.Duty{Profile: "retirement-requester",
+	nc := natstest.Must(r.space.Dial(t.Context(), servicehandle.Duty{Profile: "retirement-requester",
 		Values: cotal.Params{"owner": "local", "actor": actor, "uid": uid, "tOwner": who.Owner, "tActor": who.Actor, "tUid": targetUID}}))(t)
 	defer nc.Close()
 	caller := "local." + actor + "." + uid + "." + newID()

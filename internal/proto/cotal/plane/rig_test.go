@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -51,7 +52,7 @@ func newRigOn(t *testing.T, topology string, limits keydir.Limits, startBroker f
 	t.Parallel()
 	env := &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
 	req := space.Request{Dir: filepath.Join(t.TempDir(), "D"), Name: "main", Timeout: time.Minute, Limits: limits,
-		Choice: space.Choice{Contract: "cotal-v0.5", Topology: topology}}
+		Choice: record.Choice{Contract: "cotal-v0.5", Topology: topology}}
 	s := natstest.Must(space.Open(env, req, space.ToProvision))(t)
 	natstest.OK(t, natstest.Must(s.Provision())(t).Apply())
 	s.Close()

@@ -24,6 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -69,7 +70,7 @@ type Config struct {
 type Server struct {
 	config  Config
 	log     *slog.Logger
-	space   *space.Resident
+	space   *servicehandle.Resident
 	claim   *claim.Claim
 	plane   *cotal.Plane
 	evictor *evictor.Client

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
@@ -92,7 +92,7 @@ func TestLongRestartAndFence(t *testing.T) {
 
 func TestLongCredentialsAreRenewed(t *testing.T) {
 	r := newRig(t, "split")
-	nc := natstest.Must(r.keep(t.Context(), space.Duty{Profile: readerProfile, TTL: 2 * time.Second}))(t)
+	nc := natstest.Must(r.keep(t.Context(), servicehandle.Duty{Profile: readerProfile, TTL: 2 * time.Second}))(t)
 	natstest.Until(t, "a read after three expiries", func() bool {
 		_, err := nc.Request("$JS.API.STREAM.INFO.KV_cotal_auth_main", nil, time.Second)
 		return err == nil && nc.Stats().Reconnects >= 3

@@ -24,7 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -185,7 +185,7 @@ func (s *Server) replaceServices(ctx context.Context, in api.Replacement) (done 
 		return done, api.Errorf(api.BadRequest, "", "a replacement of the services must name the holder of the lease")
 	}
 	own := cotal.Params{"actor": self.Actor, "uid": newID(), "instance": newID(), "epoch": "1"} // the takeover evicts the manager's name
-	nc, err := s.dial(ctx, space.Duty{Profile: "supervisor", Account: s.accountOf(duty.InAuthority), Values: own})
+	nc, err := s.dial(ctx, servicehandle.Duty{Profile: "supervisor", Account: s.accountOf(duty.InAuthority), Values: own})
 	if err != nil {
 		return done, err
 	}
@@ -289,7 +289,7 @@ var placeholder = lazy.Regexp(`\{[^}]*\}`)
 // storeFloors returns the stream configurations that the contract declares. The services need them, and have no copy of the contract.
 func (s *Server) storeFloors(context.Context, api.Done) (api.Floors, error) { return floorsOf(s.space) }
 
-func floorsOf(of *space.Resident) (floors api.Floors, err error) {
+func floorsOf(of *servicehandle.Resident) (floors api.Floors, err error) {
 	c := of.Contract
 	scope, err := compile.NewScope(c, of.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: of.Name}})
 	if err != nil {

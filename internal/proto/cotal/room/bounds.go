@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 )
 
 // Without --max-bytes, each of the five streams of messages may take an eighth of the storage. The rest is for the ledger and the endpoints.
@@ -87,7 +87,7 @@ func (k *Keeper) Measure(ctx context.Context) error {
 }
 
 // askServers returns the least room among the servers that hold CHAT. The account's limit counts if it is lower.
-func (k *Keeper) askServers(ctx context.Context) (none space.Storage, err error) {
+func (k *Keeper) askServers(ctx context.Context) (none servicehandle.Storage, err error) {
 	chat, err := k.info(ctx, "CHAT")
 	if err != nil {
 		return none, err
@@ -103,7 +103,7 @@ func (k *Keeper) askServers(ctx context.Context) (none space.Storage, err error)
 	if err := store.Request(ctx, k.watcher, &nats.Msg{Subject: "$JS.API.INFO"}, &account); err != nil {
 		return none, err
 	}
-	found, err := space.LeastStorage(ctx, k.Space, servers)
+	found, err := servicehandle.LeastStorage(ctx, k.Space, servers)
 	if err != nil {
 		return none, err
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/wake"
 	"github.com/cotalctl/cotalctl/internal/core/needs"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -35,8 +35,8 @@ var Self = wire.Principal{Owner: wire.OpenOwner, Actor: "plane"}
 
 // Config describes a keeper.
 type Config struct {
-	Space *space.Resident
-	Dial  func(context.Context, space.Duty, ...nats.Option) (*nats.Conn, error)
+	Space *servicehandle.Resident
+	Dial  func(context.Context, servicehandle.Duty, ...nats.Option) (*nats.Conn, error)
 	File  string // where it records the dropped messages
 	Log   *slog.Logger
 
@@ -104,7 +104,7 @@ func (k *Keeper) dial(ctx context.Context, profile, stream string, values map[st
 	if r := k.Space.Contract.Resources[stream]; r != nil {
 		home = r.Home
 	}
-	return k.Dial(ctx, space.Duty{Profile: profile, Account: k.Space.Topology.Account(stream, home), Values: values, Marks: []string{space.PlaneMark}})
+	return k.Dial(ctx, servicehandle.Duty{Profile: profile, Account: k.Space.Topology.Account(stream, home), Values: values, Marks: []string{servicehandle.PlaneMark}})
 }
 
 // Tidy makes one round over the streams.

@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/store"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 )
 
 // A server reserves nothing for a stream without max_bytes, which §13.12 forbids for the ledger. So the reserve is filler, which the plane
@@ -34,7 +34,7 @@ func (k *Keeper) fillers(ctx context.Context) (int64, error) {
 }
 
 // fillReserve completes the reserve, as far as that leaves the reserve's own size free.
-func (k *Keeper) fillReserve(ctx context.Context, room space.Storage) error {
+func (k *Keeper) fillReserve(ctx context.Context, room servicehandle.Storage) error {
 	if room.Free >= reserveBelow {
 		return nil
 	}

@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
 func stopAt(p rig.PolicyDir, steps int, policy string) bool {
-	return stopIn(p, space.Target{Dir: p.Dir}, p.Request(policy), steps)
+	return stopIn(p, spacedir.Target{Dir: p.Dir}, p.Request(policy), steps)
 }
 
 // stopIn applies a policy but aborts after the given number of writes, as a kill would. It reports whether it aborted.
@@ -118,7 +118,7 @@ func TestApplyFinishesAStoppedReturn(t *testing.T) {
 		p.Apply(0, second, "--yes")
 		req := p.Request(first)
 		req.Returning = true
-		more = stopIn(p, space.Target{Dir: p.Dir}, req, step)
+		more = stopIn(p, spacedir.Target{Dir: p.Dir}, req, step)
 		p.Apply(0, second, "--previous --yes")
 		p.Apply(0, first, "--plan", "nothing to do")
 		p.Apply(0, first, "--previous --plan", rig.Below("~ profile web", `\+ publish b`))

@@ -14,9 +14,10 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -95,7 +96,7 @@ func TestApplyRenewsInTheLastThird(t *testing.T) {
 	}{{19, 1, nil}, {21, 1, []string{"web.alice"}}, {22, 1, nil}, {60, 0, []string{"web.alice"}}, {90, 0, []string{"web.alice"}}} {
 		req := p.Request(fmt.Sprintf(policy, tt.day)) // vary the policy: expired revocations are pruned only when the account changes
 		req.Now = func() time.Time { return time.Now().AddDate(0, 0, tt.day) }
-		r, err := space.Target{Dir: p.Dir}.Plan(req)
+		r, err := spacedir.Target{Dir: p.Dir}.Plan(req)
 		p.Check(err)
 		err = r.Apply()
 		r.Close()
@@ -107,7 +108,7 @@ func TestApplyRenewsInTheLastThird(t *testing.T) {
 		if diff := cmp.Diff(tt.renewed, renewed); diff != "" {
 			t.Errorf("day %d: %s", tt.day, diff)
 		}
-		d, _, err := space.OpenRecorded(p.Dir, "shop")
+		d, _, err := record.Open(p.Dir, "shop")
 		p.Check(err)
 		acc, err := d.Account("shop", "")
 		p.Check(err)

@@ -18,6 +18,9 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/root"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/revoke"
+	"github.com/cotalctl/cotalctl/internal/core/rotate"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
@@ -34,8 +37,8 @@ func TestWaitingCommandKeepsTheNewPolicy(t *testing.T) {
 		plan    func(*space.Space) (*space.Change, error)
 	}{
 		"provision": {space.ToProvision, (*space.Space).Provision},
-		"revoke":    {space.ToRotate, func(s *space.Space) (*space.Change, error) { return s.Revoke("web.bob", "") }},
-		"rotate":    {space.ToRotate, func(s *space.Space) (*space.Change, error) { return s.AddKey("") }},
+		"revoke":    {space.ToRotate, func(s *space.Space) (*space.Change, error) { return revoke.User(s, "web.bob", "") }},
+		"rotate":    {space.ToRotate, func(s *space.Space) (*space.Change, error) { return rotate.AddKey(s, "") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -46,7 +49,7 @@ func TestWaitingCommandKeepsTheNewPolicy(t *testing.T) {
 				narrow := "profiles: {web: {publish: kept}, added: {publish: new}}\n" + users
 				batch := space.NewBatch(overtakenBy(t, func() { p.Apply(0, narrow, "--yes") }))
 				defer batch.Rest()
-				_, _, err := batch.Load(space.Choice{}, must.Get(space.Recorded(p.Dir, "shop"))) // as an earlier line of a batch does
+				_, _, err := batch.Load(record.Choice{}, must.Get(record.Read(p.Dir, "shop"))) // as an earlier line of a batch does
 				p.Check(err)
 				p.Check(batch.Edit(func(env *space.Env) (*space.Space, error) {
 					return space.Open(env, space.Request{Dir: p.Dir, Name: "shop", Timeout: rig.Patience}, c.purpose)
@@ -68,7 +71,7 @@ func TestWaitingCommandKeepsTheNewRecord(t *testing.T) {
 	s := must.Get(space.Open(overtakenBy(t, func() { resize("64MiB") }), space.Request{Dir: dir, Name: "main", Timeout: rig.Patience}, space.ToProvision))
 	defer s.Close()
 	must.OK(must.Get(s.Provision()).Apply())
-	if diff := cmp.Diff(keydir.Limits{MaxBytes: 64 << 20}, must.Get(space.Recorded(dir, "main")).Limits); diff != "" {
+	if diff := cmp.Diff(keydir.Limits{MaxBytes: 64 << 20}, must.Get(record.Read(dir, "main")).Limits); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -145,7 +148,7 @@ func TestBatchSeesAChangedContract(t *testing.T) {
 		path, batch := filepath.Join(t.TempDir(), name), space.NewBatch(&space.Env{})
 		rig.Command(t, 0, "init", path)
 		load := func() any {
-			c, _, err := batch.Load(space.Choice{Contract: path}, space.Record{})
+			c, _, err := batch.Load(record.Choice{Contract: path}, record.Record{})
 			must.OK(err)
 			return c
 		}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
 
@@ -107,7 +107,7 @@ func TestKilledScopedConverges(t *testing.T) {
 				dir := filepath.Join(t.TempDir(), strconv.Itoa(at))
 				rig.CopyTree(t, tt.from, dir)
 				rig.Child(t, tt.op, dir, at+1)
-				if rec, err := space.Recorded(dir, "main"); err != nil {
+				if rec, err := record.Read(dir, "main"); err != nil {
 					t.Fatal(err)
 				} else if _, there := rec.ScopedKey("agent"); there || tt.verb == "provision" {
 					rig.Command(t, 0, scopedArgs(tt.verb, dir)...)
@@ -137,7 +137,7 @@ func scopedState(t *testing.T, dir string) map[string]string {
 			delete(out, k)
 		}
 	}
-	rec, err := space.Recorded(dir, "main")
+	rec, err := record.Read(dir, "main")
 	natstest.OK(t, err)
 	d, err := keydir.Open(dir)
 	natstest.OK(t, err)

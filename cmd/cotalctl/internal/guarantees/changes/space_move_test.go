@@ -21,6 +21,8 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
@@ -85,7 +87,7 @@ func (s *moveSite) arrived(dir string, want map[string]uint64, c *moveChat, how 
 // fill provisions agents that never connect, and leaves direct messages for them.
 func (s *moveSite) fill(agents, messages int) map[string]uint64 {
 	request := space.Request{Dir: filepath.Join(s.Work, rig.MoveFrom), Server: s.brokers[rig.MoveFrom], Timeout: rig.Patience}
-	holders := cotaltest.Must(space.Reside(rig.TestApp(s.Context()).Env(), request))(s.T).Holders(space.Principal)
+	holders := cotaltest.Must(servicehandle.Open(rig.TestApp(s.Context()).Env(), request))(s.T).Holders(record.Principal)
 	var group errgroup.Group
 	group.SetLimit(8)
 	for n := range agents {

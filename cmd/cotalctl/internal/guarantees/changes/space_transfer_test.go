@@ -18,7 +18,10 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/revoke"
+	"github.com/cotalctl/cotalctl/internal/core/rotate"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
 )
 
@@ -181,7 +184,7 @@ func TestSpaceTransferSteps(t *testing.T) {
 			wantTransferRefused(t, target.Restore(target.KilledAt(n), r, 0), "killed")
 			note := cotaltest.Must(cotaltest.Must(keydir.Open(target.Dir))(t).Restoring("shop"))(t)
 			if note != nil {
-				cotaltest.OK(t, space.GiveUpImport(target.Env(), target.Request()))
+				cotaltest.OK(t, transfer.GiveUpImport(target.Env(), target.Request()))
 			}
 			if diff := cmp.Diff(before, files()); diff != "" {
 				t.Fatalf("files after write %d (-want +got):\n%s", n, diff)
@@ -210,7 +213,7 @@ func TestSpaceTransferSteps(t *testing.T) {
 	t.Run("the store is lost", func(t *testing.T) {
 		source := source.Of(t, "shop")
 		cotaltest.OK(t, source.Admits(stolen))
-		source.With(func(s *space.Space) { cotaltest.OK(t, cotaltest.Must(s.Revoke(thief, ""))(t).Apply()) })
+		source.With(func(s *space.Space) { cotaltest.OK(t, cotaltest.Must(revoke.User(s, thief, ""))(t).Apply()) })
 		broker.StopServer(0)
 		cotaltest.OK(t, os.RemoveAll(filepath.Join(source.Dir, "jetstream")))
 		broker.StartServer(0)
@@ -239,7 +242,7 @@ func TestSpaceTransferContracts(t *testing.T) {
 			target := rig.TransferSite{T: t, Name: "main", Dir: filepath.Join(t.TempDir(), "new")}
 			cotaltest.OK(t, target.Restore(target.Env(), source.Export(), 0))
 			target.Settled()
-			target.With(func(s *space.Space) { cotaltest.OK(t, cotaltest.Must(s.AddKey(""))(t).Apply()) })
+			target.With(func(s *space.Space) { cotaltest.OK(t, cotaltest.Must(rotate.AddKey(s, ""))(t).Apply()) })
 		})
 	}
 }

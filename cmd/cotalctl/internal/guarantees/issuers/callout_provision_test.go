@@ -17,10 +17,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
+	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
@@ -111,7 +111,7 @@ func provisionTargets(t *testing.T, test func(s provisionSite, into calloutsetup
 		p := rig.NewPolicyDir(t)
 		s := newProvisionSite(p, "--dir", p.Dir)
 		s.policy(provisionPolicy)
-		rig.Visit(t, p.Dir, func(_ *keydir.Dir, url string) { test(s, space.Target{Dir: p.Dir}, url) })
+		rig.Visit(t, p.Dir, func(_ *keydir.Dir, url string) { test(s, spacedir.Target{Dir: p.Dir}, url) })
 	})
 	t.Run("nsc", func(t *testing.T) {
 		n := rig.NewNscSite(t)

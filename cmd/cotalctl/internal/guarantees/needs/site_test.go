@@ -21,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/needs"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/testspace"
@@ -61,7 +62,7 @@ type site struct {
 	server   *server.Server
 	tap      *tap
 	env      *space.Env
-	space    *space.Resident
+	space    *servicehandle.Resident
 	plane    *plane.Server
 	operator *api.Client
 }
@@ -76,7 +77,7 @@ func newSite(t *testing.T, contract, topology string, maxBytes int64) *site {
 	rig.Command(t, 0, "provision", "space", "main", "--contract", contract, "--topology", topology, "--dir", s.dir)
 	s.startServer()
 	s.provision(maxBytes)
-	s.space = must(space.Reside(s.env, s.request(s.url)))(t)
+	s.space = must(servicehandle.Open(s.env, s.request(s.url)))(t)
 
 	evictor := must(evictord.New(evictord.Config{Dir: s.dir, AuthTimeout: time.Millisecond, Timeout: rig.Patience, Log: slog.New(slog.DiscardHandler)}))(t)
 	url := s.tap.listen(t, "evictor")
@@ -161,7 +162,7 @@ func (s *site) dial(profile, account string, values params) *nats.Conn {
 	if len(s.space.Topology.Accounts) == 1 {
 		account = ""
 	}
-	nc := must(s.space.Dial(s.ctx, space.Duty{Profile: profile, Account: account, Values: values}))(s.t)
+	nc := must(s.space.Dial(s.ctx, servicehandle.Duty{Profile: profile, Account: account, Values: values}))(s.t)
 	s.t.Cleanup(nc.Close)
 	return nc
 }

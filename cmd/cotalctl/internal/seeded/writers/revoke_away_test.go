@@ -17,8 +17,10 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/revoke"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
+	"github.com/cotalctl/cotalctl/internal/core/transfer"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/spaceservers"
@@ -112,18 +114,18 @@ func TestRevokeDuringAShutdown(t *testing.T) {
 	req := space.Request{Dir: dir, Name: "shop", Server: url, Timeout: rig.Patience}
 	revoking := must.Get(space.Open(env, req, space.ToRevoke))
 	defer revoking.Close()
-	change := must.Get(revoking.Revoke(ann, ""))
+	change := must.Get(revoke.User(revoking, ann, ""))
 
 	req.Away = true
-	must.OK(space.Mark(env, req, "", "it is being moved"))
+	must.OK(transfer.Mark(env, req, "", "it is being moved"))
 	moving := must.Get(space.Open(env, req, space.ToRotate))
 	defer moving.Close()
-	must.OK(moving.Shut())
+	must.OK(transfer.Block(moving))
 	rig.Command(t, 3, "revoke", bob, "--dir", dir, "--server", url)
 	err := change.Apply()
 	wantAdmitted(t, url, bob, false)
 
-	must.OK(moving.Reopen())
+	must.OK(transfer.Unblock(moving))
 	wantAdmitted(t, url, ann, err != nil)
 	wantAdmitted(t, url, bob, true)
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -108,7 +109,7 @@ func residentStep(w *writerWorld, url string) (func(io.Writer) int, func(int)) {
 	u := w.pick("web")
 	return func(out io.Writer) int {
 		env := &space.Env{Context: context.Background(), Now: time.Now, Rand: rand.Reader, Notes: out}
-		r, err := space.Reside(env, space.Request{Dir: w.dir, Server: url, Timeout: rig.Patience})
+		r, err := servicehandle.Open(env, space.Request{Dir: w.dir, Server: url, Timeout: rig.Patience})
 		if err == nil {
 			err = r.Revoke(env.Context, []keydir.Issued{must.Get(credential.Credential(u.file))})
 		}

@@ -1,0 +1,135 @@
+package spacedir
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// planAccounts compares the accounts with the servers' copies.
+func (r *Rollout) planAccounts() error {
+	s := r.s
+	if err := s.InspectAccounts(); err != nil {
+		return err
+	}
+	if err := s.CatchUp(s.Servers.Converge); err != nil { // only what is on record: the plan is not confirmed yet
+		return err
+	}
+	for i := range s.Accounts {
+		acc := &s.Accounts[i]
+		if acc.Had == nil || !s.Provisioned() {
+			continue
+		}
+		held := r.heldClaims(acc)
+		if err := r.planScopes(acc, held); err != nil {
+			return err
+		}
+		label := s.AccountLabel(acc.Name)
+		if warning := keydir.RevocationsWarning(s.Dir, acc.Had, acc.Spec.MaxJWT); warning != "" {
+			r.plan.Warn(apply.Note, apply.KindAccount, label, warning)
+		}
+		rest := slices.DeleteFunc(slices.Clone(acc.Diff), func(line string) bool {
+			return strings.HasPrefix(line, "signing_keys") || strings.HasPrefix(line, "revocations")
+		})
+		if acc.Stale && len(rest) > 0 {
+			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(rest))
+		} else if (acc.Change != keydir.None || acc.Stale) && !r.plan.Pending() {
+			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(s.AccountActions(acc)[0].Diff))
+		}
+		if slices.ContainsFunc(acc.Kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {
+			r.plan.Warn(apply.Note, apply.KindAccount, label, "another program added a signing key; it is kept, and the policy does not restrict its users")
+		}
+	}
+	return nil
+}
+
+// planSystem plans the keys of the profiles in the system account.
+func (r *Rollout) planSystem() (err error) {
+	usersOf := func(profile string) []keydir.Issued {
+		return r.planner.Credentials(func(i keydir.Issued) bool { return i.Profile == profile && r.s.SignedBySystemKey(i) })
+	}
+	var rekeyed []string
+	for _, p := range apply.Profiles(r.s.Contract) {
+		if record.HasSystemKey(r.s.Contract, r.s.Topology, p) && r.planner.Revived(p.Name, usersOf(p.Name)) != "" {
+			rekeyed = append(rekeyed, p.Name)
+		}
+	}
+	if r.system, err = r.s.SystemKeys(rekeyed...); err != nil {
+		return err
+	}
+	for _, a := range r.system.Actions {
+		if a.Kind == provision.KindAccount {
+			r.plan.Warn(apply.Repair, apply.KindAccount, a.Name, "a server has another version of the system account, so it needs a push")
+			continue
+		}
+		_, name, _ := strings.Cut(a.Name, "/")
+		if !r.planner.Edited(apply.KindProfile, r.planner.Renames.Of(name)) {
+			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+a.Action+"d")
+		}
+		if users := usersOf(name); a.Action != provision.Update {
+			r.planner.Reissue(users, true, "the profile gets another signing key")
+			r.plan.Logins.Ended = append(r.plan.Logins.Ended, slice.Map(users, changelog.LoginOf)...)
+		} else if added := apply.NewParams(r.old, r.s.Contract, name); added != "" {
+			r.planner.Reissue(users, false, "the profile has the new parameter "+added)
+		}
+	}
+	return nil
+}
+
+// heldClaims decodes the servers' JWTs of an account, and warns where they differ from the directory's.
+func (r *Rollout) heldClaims(acc *space.AccountState) []*jwt.AccountClaims {
+	var out []*jwt.AccountClaims
+	for _, token := range acc.Spec.Held {
+		claims, err := jwt.DecodeAccountClaims(token)
+		if err == nil {
+			out = append(out, claims)
+		}
+		if err != nil || claims.IssuedAt < acc.Had.Claims.IssuedAt {
+			r.plan.Warn(apply.Repair, apply.KindAccount, r.s.AccountLabel(acc.Name),
+				"a server does not have the policy as last applied, so the account needs a push")
+			continue
+		}
+		for _, k := range r.s.PartsOf(acc.Name).Scoped {
+			r.planner.NoteDrift(k.Profile, jwtplan.ScopeIn(acc.Had.Claims, k.Key), jwtplan.ScopeIn(claims, k.Key))
+		}
+	}
+	return out
+}
+
+// planScopes finds the keys whose scope changes, and counts their connected users.
+func (r *Rollout) planScopes(acc *space.AccountState, held []*jwt.AccountClaims) error {
+	changed := map[string]string{} // profiles, by key
+	scopes := map[string]jwtplan.Rescoped{}
+	for _, k := range r.s.PartsOf(acc.Name).Scoped {
+		had := jwtplan.ScopeIn(acc.Had.Claims, k.Key)
+		if had == nil {
+			continue
+		}
+		next, err := r.s.ScopeOf(k)
+		if err != nil {
+			return err
+		}
+		r.planner.NoteScope(k.Profile, had, next)
+		for _, claims := range held {
+			if inForce := jwtplan.ScopeIn(claims, k.Key); len(jwtplan.ScopeEdits(next, inForce)) > 0 {
+				changed[k.Key] = k.Profile
+				scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: inForce, Has: next}
+			}
+		}
+	}
+	r.planner.NoteSubscriptions(r.s.Servers.Set.Links(), r.s.AccountLabel(acc.Name), acc.Had.Claims, scopes)
+	if len(r.s.Servers.Examined()) == 0 {
+		return nil
+	}
+	return r.planner.NoteConnected(changed, func() ([]keydir.Issued, error) { return r.s.ConnectedUsers(acc.Had) })
+}

@@ -1,0 +1,191 @@
+package spacedir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// planProfiles decides which scoped keys the space keeps, gets and loses.
+func (r *Rollout) planProfiles() error {
+	s, p := r.s, r.planner
+	p.AddKeys(s.Info.Scoped...)
+	p.MaxJWT = s.Servers.MaxPayload()
+	p.Usable = s.HasSeedOf
+	p.OwnSystemKeys = true
+	p.NewKey = func(profile string) (string, error) {
+		key, public, err := s.DrawScoped(profile)
+		if err == nil {
+			r.newKeys = append(r.newKeys, key)
+		}
+		return public, err
+	}
+	err := target.InTurn(r.readAccounts, p.PlanProfiles)
+	s.Info.Scoped, s.Edit.Dropped = p.Keys(), p.Dropped
+	return err
+}
+
+// readAccounts finds the credentials that are still valid, and drops the keys that a killed run left without a record.
+func (r *Rollout) readAccounts() error {
+	s, p := r.s, r.planner
+	if s.Dir == nil {
+		return nil
+	}
+	records, err := s.Dir.Issued(s.Name, s.Env.Now())
+	if err != nil {
+		return err
+	}
+	p.Issued = slices.DeleteFunc(slices.Clone(records), func(i keydir.Issued) bool { return !s.SignedBySystemKey(i) })
+	p.System = s.Dir.SystemAccount()
+	byAccount := slice.Group(records, func(i keydir.Issued) string { return i.Account })
+	for _, name := range s.Topology.Accounts {
+		acc, err := s.Account(name)
+		if errors.Is(err, keydir.ErrNotFound) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		p.Accounts[acc.Public] = &jwtplan.Account{Claims: acc.Claims, Signing: acc.Signing}
+		for _, i := range byAccount[acc.Public] {
+			if acc.Claims.SigningKeys.Contains(i.Issuer) && !jwtplan.IsRevoked(acc.Claims.Revocations, i) {
+				p.Issued = append(p.Issued, i)
+			}
+		}
+		for _, key := range sorted.Keys(acc.Claims.SigningKeys) {
+			if scope := jwtplan.ScopeIn(acc.Claims, key); scope != nil && strings.HasPrefix(scope.Role, s.Name+"/") && !p.Recorded(key) {
+				p.Dropped = append(p.Dropped, key)
+			}
+		}
+	}
+	return nil
+}
+
+// planUsers decides which users get a new credential and which credentials are revoked.
+func (r *Rollout) planUsers() error {
+	if u, listed := apply.SystemUser(r.planner.Req.Policy); listed {
+		return &problem.Problem{Pos: u.Pos, What: "user " + u.Name + " is in the system account, where a space directory lists no users",
+			Hint: "make its credentials with cotalctl mint"}
+	}
+	if err := r.readRoster(); err != nil {
+		return err
+	}
+	if !r.planner.Roster.InUse && r.old != nil && len(r.old.Users) > 0 && !r.req.Force {
+		return exit.Refused(errors.New("users.json is missing, so the listed users' credentials cannot be revoked"), keydir.LostRosterHint)
+	}
+	r.revoked = map[string]bool{}
+	r.planner.LosesRenewals = true
+	for _, m := range r.planner.Roster.Users {
+		r.revoked[minted.ID(m.Newest())] = m.Revoked
+	}
+	r.planner.RenameUsers(r.planner.Roster)
+	r.planner.KeepUnrevoked()
+	if err := r.planner.RecoverUsers(r.gap); err != nil {
+		return err
+	}
+	err := r.planner.PlanUsers()
+	r.s.Edit.Outdated = r.planner.Revoke
+	return err
+}
+
+// readRoster reads the roster and the servers' account JWTs, which may have revocations that the directory lacks.
+func (r *Rollout) readRoster() (err error) {
+	s, p := r.s, r.planner
+	if s.Dir == nil {
+		return nil
+	}
+	if p.Roster, err = s.Dir.Roster(s.Name); err != nil || len(p.Roster.Users)+len(p.Roster.Ended) == 0 {
+		return err
+	}
+	for _, acc := range sorted.Values(p.Accounts) {
+		held, err := s.Servers.Held(acc.Claims.Subject)
+		if err != nil {
+			return err
+		}
+		for _, token := range held {
+			if claims, err := jwt.DecodeAccountClaims(token); err == nil { // planAccounts reports JWTs that do not decode
+				acc.Held = append(acc.Held, claims)
+			}
+		}
+	}
+	return nil
+}
+
+// userSigners returns a function that opens the signing keys of the space. It reads each account once.
+func userSigners(s *space.Space) func(jwtplan.SignerID) (*jwtplan.Signer, error) {
+	read := map[string]*keydir.Account{}
+	return func(id jwtplan.SignerID) (_ *jwtplan.Signer, err error) {
+		acc := read[id.Account]
+		if acc == nil {
+			if acc, err = s.Account(id.Account); err != nil {
+				return nil, err
+			}
+			read[id.Account] = acc
+		}
+		if id.Scoped != "" && jwtplan.ScopeIn(acc.Claims, id.Scoped) == nil { // its users would have no limits
+			return nil, fmt.Errorf("account %s: scoped signing key %s: %w", acc.Name, id.Scoped, keydir.ErrNotFound)
+		}
+		key, err := s.Dir.SignerOf(acc, cmp.Or(id.Scoped, acc.Signing))
+		if err != nil {
+			return nil, err
+		}
+		defer key.Wipe()
+		issuer, err := credential.IssuerFrom(key, acc.Public)
+		end := jwtplan.EndOfLogins(s.Servers.Set.Links(), keydir.OperatorOf(s.Dir), acc.Claims)
+		return &jwtplan.Signer{Issuer: issuer, Revoked: acc.Claims.Revocations, End: end}, err
+	}
+}
+
+// renameMinted lets revoke find the credentials of a renamed profile by their new names.
+func (r *Rollout) renameMinted() error {
+	if len(r.planner.Renames) == 0 {
+		return nil
+	}
+	return keydir.RewriteIssued(r.s.Dir, r.s.Name, r.planner.Rename)
+}
+
+func (r *Rollout) issueUsers() error {
+	if err := r.planner.Mint(userSigners(r.s.Space)); err != nil {
+		return err
+	}
+	return target.InTurn(r.writeRoster, r.planner.WriteFiles, r.planner.RemoveEndedFiles)
+}
+
+// writeRoster keeps the revocations that were made since the plan. A new credential would undo one, so it is not handed out.
+func (r *Rollout) writeRoster() error {
+	s, p := r.s, r.planner
+	return s.Update(func(accounts.Record) error {
+		now, err := s.Dir.Roster(s.Name)
+		if err != nil {
+			return err
+		}
+		for _, name := range sorted.Keys(now.Users) {
+			if !now.Users[name].Revoked || r.revoked[minted.ID(now.Users[name].Newest())] {
+				continue
+			}
+			if slices.ContainsFunc(p.Orders, func(o jwtplan.UserOrder) bool { return o.Name == p.Renames.Of(name) }) {
+				return exit.Refused(fmt.Errorf("user %s was revoked while this command ran; no credential was written", name), "run it again")
+			}
+			if m := p.Roster.Users[p.Renames.Of(name)]; m != nil {
+				m.Revoked = true
+			}
+		}
+		return s.Dir.WriteRoster(s.Name, p.Roster, s.Env.Now())
+	})
+}

@@ -1,0 +1,200 @@
+package minted
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/needs"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+)
+
+// Overprivileged is a valid credential that has a permission or a term of login which the space's contract no longer gives.
+type Overprivileged struct {
+	keydir.Issued
+	Name string // as cotalctl users prints it
+	Lost string // such as: row X, which allows publish a.b
+}
+
+func (o Overprivileged) String() string {
+	until := "with no expiry"
+	if o.Expires != credential.Never {
+		until = "until " + textfmt.Stamp(time.Unix(o.Expires, 0))
+	}
+	return fmt.Sprintf("%s (%s) keeps %s, %s", o.Name, o.User, o.Lost, until)
+}
+
+// RevokeCommand returns the command that revokes the outdated credentials of a space.
+func RevokeCommand(space string) string { return "cotalctl revoke --outdated --space " + space }
+
+// OverprivilegedIn returns the outdated credentials of a space, by the contract that it was last provisioned with.
+func OverprivilegedIn(d *keydir.Dir, space string, now time.Time) ([]Overprivileged, error) {
+	rec, err := record.Read(d.Path(), space)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := keydir.ContractsOf(rec.Dir, rec.Space)
+	if err != nil || stored.Current == "" || record.ManagedByApply(rec) {
+		return nil, err
+	}
+	if !record.BuiltIn(rec.Contract) {
+		return OverprivilegedUnder(d, rec, nil, stored.Current, now)
+	}
+	next, err := record.ContractOf(rec)
+	if err != nil {
+		return nil, err
+	}
+	return OverprivilegedUnder(d, rec, next, rec.Contract, now)
+}
+
+// OverprivilegedUnder compiles each credential of another version again, with that version and with next. If next is nil, it is loaded when needed. A
+// scoped key's users follow the contract in all but their lifetime.
+func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contract, version string, now time.Time) (found []Overprivileged, err error) {
+	stored, err := keydir.ContractsOf(rec.Dir, rec.Space)
+	kept, _ := source.ReadDir(keydir.ContractPath(rec.Dir, rec.Space, ""))
+	if err != nil {
+		return nil, err
+	}
+	unchanged := len(kept) == 1 && stored.Current == version
+	if unchanged && len(rec.Scoped) == 0 {
+		return nil, nil
+	}
+	if record.BuiltIn(rec.Contract) && stored.Current != rec.Contract { // earlier releases recorded no version for a built-in contract
+		stored.First = rec.Contract
+	}
+	issued, err := d.Issued(rec.Space, now)
+	if err != nil {
+		return nil, err
+	}
+	scoped := func(i keydir.Issued) bool {
+		return slices.ContainsFunc(rec.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
+	}
+	issued, err = StillValid(d, rec.Space, slice.Filter(issued, func(i keydir.Issued) bool {
+		if i.Account == d.SystemAccount() { // all spaces share it, and mint issues no user of it
+			return false
+		}
+		return scoped(i) || !unchanged && cmp.Or(i.Contract, stored.First) != version
+	}))
+	if err == nil && next == nil && len(issued) > 0 {
+		next, err = record.ContractOf(record.AtVersion(rec, version))
+	}
+	if err != nil {
+		return nil, err
+	}
+	versions := map[string]func() (*contract.Contract, error){}
+	for _, i := range issued {
+		if scoped(i) {
+			if beyond := termsBeyond(next, next, i); len(beyond) > 0 {
+				found = append(found, Overprivileged{i, PrintedName(next, i), strings.Join(beyond, ", ")})
+			}
+			continue
+		}
+		under := cmp.Or(i.Contract, stored.First)
+		if versions[under] == nil {
+			versions[under] = sync.OnceValues(func() (*contract.Contract, error) { return record.ContractOf(record.AtEarlierVersion(rec, under)) })
+		}
+		was, err := versions[under]()
+		o := Overprivileged{Issued: i, Name: i.Profile, Lost: "the permissions of a version of the contract that cannot be read"}
+		if err == nil {
+			o.Name = PrintedName(was, i)
+			o.Lost = strings.TrimSuffix(strings.Join(append(termsBeyond(was, next, i), LostBy(was, next, rec, i)), ", "), ", ")
+		}
+		if o.Lost != "" {
+			found = append(found, o)
+		}
+	}
+	return found, nil
+}
+
+// termsBeyond names the terms of a credential, which was minted under was, that exceed its profile in next.
+func termsBeyond(was, next *contract.Contract, i keydir.Issued) (beyond []string) {
+	if was.Profiles[i.Profile] == nil || next.Profiles[i.Profile] == nil {
+		return nil
+	}
+	terms := contract.LoginTerms(was.Profiles[i.Profile])
+	terms.Lifetime = 0
+	if i.Expires != credential.Never {
+		terms.Lifetime = time.Duration(i.Expires-i.IssuedAt) * time.Second
+	}
+	exceeded := contract.Exceeded(terms, next.Profiles[i.Profile])
+	for _, term := range terms.List() {
+		if slices.Contains(exceeded, term.Key) {
+			beyond = append(beyond, fmt.Sprintf("its %s (%s)", term.Key, cmp.Or(strings.Join(term.Values, " "), "unlimited")))
+		}
+	}
+	return beyond
+}
+
+// LostBy names each row that gives a credential more under was than it has under next, or returns "". A record of an earlier release
+// lacks the parameters, so samples stand in for them.
+func LostBy(was, next *contract.Contract, rec record.Record, i keydir.Issued) string {
+	p := was.Profiles[i.Profile]
+	if p == nil {
+		return ""
+	}
+	if next.Profiles[i.Profile] == nil {
+		return "the removed profile " + i.Profile
+	}
+	inputs := []compile.Input{jwtplan.Fixed(keydir.ScopedKey{Params: i.Values}, rec.Space, nil)}
+	if i.Contract == "" {
+		inputs = slice.Map(compile.Samples(was, p, rec.Space, 0), func(s compile.Sample) compile.Input { return s.Input })
+	}
+	var lost []string
+	conditional := false
+	named := map[*contract.Row]bool{}
+	note := func(format string, outer, inner []compile.Grant, deny bool) {
+		for at := range inner {
+			if g, differs := apply.Uncovered(outer, inner[at:at+1], deny); differs && !named[g.Row] {
+				named[g.Row] = true
+				conditional = conditional || len(g.Row.When)+len(g.Row.Each) > 0
+				lost = append(lost, fmt.Sprintf(format, g.Row.ID, g.Dir, g.Entry.Pattern))
+			}
+		}
+	}
+	compared := false
+	for _, in := range inputs {
+		in.UserKey = i.User
+		had, err := grantsUnder(was, rec.Topology, i.Profile, in)
+		if err != nil {
+			continue
+		}
+		compared = true
+		has, err := grantsUnder(next, rec.Topology, i.Profile, in)
+		if err != nil {
+			return "the permissions for parameters that profile " + i.Profile + " no longer takes"
+		}
+		for _, account := range sorted.Keys(had) {
+			note("row %s (%s %s)", has[account], had[account], false)
+			note("what row %s now denies (%s %s)", had[account], has[account], true)
+		}
+	}
+	if !compared {
+		return "permissions that cannot be compiled again from its record"
+	}
+	if conditional && i.Contract == "" {
+		lost = append(lost, "unless its parameters, which were not recorded, left that out")
+	}
+	return strings.Join(lost, ", ")
+}
+
+// grantsUnder is [needs.Grants] for the name of a topology.
+func grantsUnder(c *contract.Contract, topology, profile string, in compile.Input) (map[string][]compile.Grant, error) {
+	t, ok := c.Topology(topology)
+	if !ok {
+		return nil, fmt.Errorf("%s has no topology %q", c.Name, topology)
+	}
+	return needs.Grants(c, t, profile, in)
+}

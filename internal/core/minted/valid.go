@@ -1,0 +1,73 @@
+package minted
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+)
+
+func NamedLogin(c *contract.Contract, i keydir.Issued) apply.Login {
+	login := changelog.LoginOf(i)
+	login.Name = cmp.Or(i.Name, PrintedName(c, i))
+	return login
+}
+
+// MintedLogin adds the parameters. The record of an earlier release may have them only as tags.
+func MintedLogin(c *contract.Contract, i keydir.Issued) apply.Login {
+	login := NamedLogin(c, i)
+	login.Account = i.Placed
+	if login.Values = i.Values; i.Values == nil {
+		login.Values = map[string]any{}
+		for _, param := range cmp.Or(c.Profiles[i.Profile], &contract.Profile{}).Params {
+			if value := TagOf(i, param.Name); value != "" && param.Type.Kind != contract.TypeList {
+				login.Values[param.Name] = value
+			}
+		}
+	}
+	return login
+}
+
+// LoginsIn returns the credentials of a space that work, without those of listed users, and its contract as the log names it.
+func LoginsIn(dir, space string, c *contract.Contract, now time.Time) (_ []apply.Login, version string, err error) {
+	d, rec, err := record.Open(dir, space)
+	if err != nil {
+		return nil, "", err
+	}
+	records, err := d.Issued(space, now)
+	if err != nil {
+		return nil, "", err
+	}
+	roster, err := d.Roster(space)
+	if err != nil {
+		return nil, "", err
+	}
+	listed := slice.Group(roster.Records(), ID)
+	records, err = StillValid(d, space, slice.Filter(records, func(i keydir.Issued) bool { return listed[ID(i)] == nil }))
+	return slice.Map(records, func(i keydir.Issued) apply.Login { return MintedLogin(c, i) }), record.ContractID(rec), err
+}
+
+// StillValid returns the credentials whose signing key is trusted, and which are not revoked.
+func StillValid(d *keydir.Dir, space string, records []keydir.Issued) ([]keydir.Issued, error) {
+	if len(records) == 0 {
+		return nil, nil
+	}
+	all, err := (&accounts.Writer{Dir: d, Space: space}).InOrder()
+	byKey := map[string]*jwt.AccountClaims{d.SystemAccount(): d.SystemClaims()}
+	for _, a := range all {
+		byKey[a.Public] = a.Claims
+	}
+	return slice.Filter(records, func(i keydir.Issued) bool {
+		c := byKey[i.Account]
+		return c != nil && c.SigningKeys.Contains(i.Issuer) && !jwtplan.IsRevoked(c.Revocations, i)
+	}), err
+}

@@ -1,0 +1,371 @@
+package minting
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/effect"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// Request asks for a credential of a profile, signed by the keys of a space.
+type Request struct {
+	Dir     string
+	Space   string // "" means the directory's only space
+	Profile string
+	Account string          // "" means the profile's own account
+	Scoped  string          // name of the scoped signing key to use, if any
+	KeyFile string          // file with an existing user's seed; "": generate a new user
+	User    string          // public key of a user who keeps the seed; KeyFile, if set, must match it
+	Earlier *jwt.UserClaims // of the credential that User has had, if that is in no file; may be nil
+	Out     string          // the file that the caller will write, or ""
+	record.Params
+	TTL        time.Duration     // 0 means the profile's default
+	Window     credential.Window // replaces TTL if it has an end
+	MaxPayload int64             // bytes; can only lower the profile's limit; 0: no change
+	Gate       *int              // maximum size of the user JWT in bytes; nil: the profile's
+	Server     string            // URLs of servers to run the doctor on first, if any
+	Timeout    time.Duration
+	Options    []nats.Option // used to connect to Server
+	Fit        space.FitRequest
+	Unledgered bool // issue a host credential even if the ledger is out of reach
+}
+
+// Minted is a credential that is recorded but not yet written to a file.
+type Minted struct {
+	*mint.Credential
+	Text    []byte // contents of the .creds file; only the JWT part if the seed is unknown
+	Space   string
+	Profile string
+	Inbox   string   // inbox prefix that the client must use, or ""
+	Others  []string // other accounts in which the profile has rows; each needs its own credential
+
+	Name      string // the user's name, such as web.alice, or else the profile's
+	Of        *contract.Profile
+	Policy    bool       // the contract is a policy
+	Consumers []Consumer // the consumers that the policy gives this user
+	Kept      bool       // the file already has this credential, see [Mints.Mint]
+	from      *run
+	claims    *jwt.UserClaims
+	record    keydir.Issued
+	logged    []keydir.LogEntry // the doctor's result, if it ran
+}
+
+// run is the state of one mint.
+type run struct {
+	Request
+	env      *space.Env
+	dir      *keydir.Dir
+	record   record.Record
+	contract *contract.Contract
+	topology *contract.Topology
+	profile  *contract.Profile
+	accounts func() (map[string]*keydir.Account, error) // the space's, by key; read once
+	given    *compile.Input                             // the parameters, once read
+
+	version      string // of the contract, if the space stores it
+	policyDigest string // of the applied policy, from before it was loaded; "" for any other contract
+
+	key       string          // taken from KeyFile or User
+	seed      []byte          // the seed of key, if known
+	earlier   *jwt.UserClaims // the JWT in KeyFile; nil for a seed file
+	briefSeed []byte          // the user's seed for a BriefMinter, which records nothing
+	resumed   bool            // key was generated for Out by a run that was killed
+	replaces  bool            // a batch renews the credential in Out
+	fetched   bool            // see [keydir.Issued]
+	later     bool            // leave the recording to [Mints.Commit]
+}
+
+// Mint compiles, signs and records a credential. The caller writes the file. The steps are [minting.mint], which validates the request,
+// [minting.sign] and [Run.Finish].
+func Mint(env *space.Env, r Request) (*Minted, error) {
+	m, err := openMinting(env, keydir.Open, r.Dir, r.Space)
+	if err != nil {
+		return nil, err
+	}
+	return m.mint(r)
+}
+
+func openMinting(env *space.Env, open func(string) (*keydir.Dir, error), dir, spaceName string) (m *run, err error) {
+	m = &run{Request: Request{Dir: dir}, env: env}
+	if m.dir, m.record, err = record.OpenWith(open, dir, spaceName); err != nil {
+		return nil, err
+	}
+	if err := m.record.Here(); err != nil {
+		return nil, err
+	}
+	m.accounts = sync.OnceValues(m.accountsByKey)
+	env.WarnCopied(m.dir, m.record.Space)
+	if record.ManagedByApply(m.record) {
+		m.policyDigest = record.Digest(record.Choice{}, m.record)
+	}
+	m.contract, m.topology, m.version, err = space.LoadProvisioned(env, record.Choice{}, m.record)
+	space.WarnChanged(env, m.record, m.version)
+	return m, err
+}
+
+// mint validates a request and signs it. The receiver is a copy, so one opened space can serve many requests.
+func (m run) mint(r Request) (_ *Minted, err error) {
+	m.Request = r
+	if most := m.contract.Broker.MostGate(); r.Gate != nil && (*r.Gate <= 0 || *r.Gate > most) {
+		return nil, exit.Usage(fmt.Errorf("--gate must be 1 to %d, not %d: max_control_line is %d, less a margin of %d and %d bytes for the client", most, *r.Gate,
+			m.contract.Broker.MaxControlLine, m.contract.Broker.Margin, contract.ConnectOverhead),
+			"a larger gate has no effect: the server would refuse such a credential")
+	}
+	if m.profile, err = record.FindProfile(m.contract, r.Profile); err != nil {
+		return nil, err
+	}
+	if m.record.Plane && record.Ledgered(m.profile) {
+		return nil, record.OnlyByPlane(m.record.Space, m.profile, record.ActivateHint)
+	} else if m.record.Plane && record.OfInstance(m.profile) {
+		return nil, record.OnlyByPlane(m.record.Space, m.profile, "ask the plane: cotalctl endpoint add NAME -o FILE")
+	}
+	if p := *m.profile; r.MaxPayload > 0 && (p.MaxPayload <= 0 || r.MaxPayload < p.MaxPayload) {
+		p.MaxPayload = r.MaxPayload
+		m.profile = &p
+	}
+	if r.KeyFile != "" || r.User != "" {
+		if err := m.readKey(); err != nil {
+			return nil, err
+		}
+	}
+	if err := m.keepIdentity(); err != nil {
+		return nil, err
+	}
+	return m.sign()
+}
+
+// sign chooses the key: the scoped key that the request names, the key of a policy's profile, or the account's signing key.
+func (m *run) sign() (*Minted, error) {
+	switch {
+	case m.Scoped != "":
+		return m.scoped()
+	case m.contract.Policy && !m.profile.Builtin:
+		return m.ofPolicy()
+	}
+	return m.plain()
+}
+
+// plain mints a credential that carries its permissions.
+func (m *run) plain() (*Minted, error) {
+	account, err := record.AccountOf(m.contract, m.topology, m.profile, m.Account)
+	if err != nil {
+		return nil, err
+	}
+	if account == contract.SystemAccount {
+		return nil, exit.Refused(fmt.Errorf("profile %s is in the system account, whose signing key is not kept", m.profile.Name),
+			"its credential was minted with the directory: "+filepath.Join(show.Path(m.Dir), "creds", m.profile.Name+".creds")+
+				"; cotalctl rotate system renews it")
+	}
+	in, err := m.input()
+	if err != nil {
+		return nil, err
+	}
+	fitness, err := m.fit()
+	if err != nil {
+		return nil, err
+	}
+	cred, issuer, err := m.env.IssueIn(m.dir, m.record.Space, account, m.order(in))
+	if err != nil {
+		return nil, err
+	}
+	out, err := m.finish(cred, issuer, nil, in, fitness)
+	if err == nil && m.Account == "" {
+		out.Others = compile.Accounts(m.contract, m.topology, m.profile)[1:]
+	}
+	return out, err
+}
+
+func (m *run) order(in compile.Input) credential.Order {
+	o := credential.Order{Contract: m.contract, Topology: m.topology, Profile: m.profile, Input: in, TTL: m.TTL, Window: m.Window,
+		Key: m.key, Seed: m.seed}
+	if m.Gate != nil {
+		o.Gate = *m.Gate
+	}
+	if m.briefSeed != nil {
+		o.Key, o.Seed, o.Sample = in.UserKey, m.briefSeed, true
+	}
+	return o
+}
+
+// renews reports whether the user has had a credential before.
+func (m *run) renews() bool {
+	if m.replaces || m.earlier != nil {
+		return true
+	}
+	if m.key == "" || m.resumed {
+		return false
+	}
+	issued, err := m.dir.Issued(m.record.Space, time.Time{})
+	return err != nil || slices.ContainsFunc(issued, func(i keydir.Issued) bool { return i.User == m.key })
+}
+
+// fit runs the doctor on the named servers, if there are any.
+func (m *run) fit() (*space.Fitness, error) {
+	if m.Server == "" {
+		return nil, nil
+	}
+	d := space.NewDialer(m.env, m.loaded(), space.Request{Server: m.Server, Options: m.Options, Timeout: m.Timeout})
+	r := m.Fit
+	r.Command = "mint " + m.profile.Name
+	var stores map[string]string
+	if !m.renews() && len(m.contract.Resources) > 0 {
+		accounts, err := m.accounts()
+		if err != nil {
+			return nil, err
+		}
+		stores = map[string]string{}
+		for key, a := range accounts {
+			stores[cmp.Or(a.Account, m.topology.Accounts[0])] = key
+		}
+	}
+	return d.Fit(r, stores)
+}
+
+// finish records a credential before it is handed out. Without a record it could not be revoked by its key, and a key rotation would
+// overlook it. scope has the permissions from a scoped key, and is nil if the JWT carries them.
+func (m *run) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.UserScope, in compile.Input, fitness *space.Fitness) (*Minted, error) {
+	text, err := cred.Creds()
+	if m.User != "" && !cred.HasSeed() {
+		text, err = jwt.DecorateJWT(cred.JWT)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if m.briefSeed != nil {
+		return &Minted{Credential: cred, Text: text}, nil
+	}
+	if err := fitness.CheckConnectSize(cred); err != nil {
+		return nil, err
+	}
+	claims, err := cred.Claims()
+	if err != nil {
+		return nil, err
+	}
+	inbox, err := m.inbox(claims, scope, in)
+	if err != nil {
+		return nil, err
+	}
+	rec := keydir.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
+		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires, KeyReused: m.key != "" && !m.resumed,
+		Fetched: m.fetched, Placed: m.Account}
+	if version := record.VersionOr(m.version, m.record.Contract); version != "" && scope == nil {
+		rec.Contract = version
+	}
+	rec.Values = record.StoredValues(in)
+	var consumers []Consumer
+	if m.contract.Policy {
+		rec.Name, in.UserKey = claims.Name, claims.Subject
+		if consumers, err = m.consumers(in); err != nil {
+			return nil, err
+		}
+	}
+	out := &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inbox, Consumers: consumers,
+		Name: cmp.Or(claims.Name, m.profile.Name), Of: m.profile, Policy: m.contract.Policy, from: m, claims: claims, record: rec,
+		logged: fitness.Entries(cred.PublicKey)}
+	if !m.later {
+		if err := m.putOnRecord(out); err != nil {
+			return nil, err
+		}
+	}
+	m.warnLost(claims)
+	return out, nil
+}
+
+func (m *run) putOnRecord(all ...*Minted) error {
+	var logged []keydir.LogEntry
+	var records []keydir.Issued
+	for _, one := range all {
+		logged, records = append(logged, one.logged...), append(records, one.record)
+	}
+	if err := m.rechecked(all, func() error {
+		if err := m.dir.AppendLog(m.record.Space, m.env.Now(), logged...); err != nil {
+			return err
+		}
+		if err := m.log(records); err != nil {
+			return err
+		}
+		return m.dir.RecordIssued(m.record.Space, m.env.Now(), records...)
+	}); err != nil {
+		return err
+	}
+	if err := effect.Before(m.env.Context); err != nil {
+		return err
+	}
+	return m.enterInLedger(records)
+}
+
+// input reads the parameters once, because standard input cannot be read twice. For a policy it reports all missing ones in one error.
+func (m *run) input() (compile.Input, error) {
+	if m.given != nil {
+		return *m.given, nil
+	}
+	in, err := m.Input(m.profile, m.record.Space)
+	if err != nil || !m.contract.Policy || m.Scoped != "" {
+		return in, err
+	}
+	m.given = &in
+	var names, flags []string
+	for _, p := range m.profile.Params {
+		if _, given := in.Values[p.Name]; !given && !p.Optional && p.Default == nil {
+			names, flags = append(names, "{"+p.Name+"}"), append(flags, "--set "+p.Name+"=VALUE")
+		}
+	}
+	if len(names) > 0 {
+		return in, exit.Usage(fmt.Errorf("profile %s needs a value for %s", m.profile.Name, strings.Join(names, ", ")), "add "+strings.Join(flags, " "))
+	}
+	return in, nil
+}
+
+// log logs minted credentials. It leaves out those that programs fetch again and again, which the ledger of a plane has.
+func (m *run) log(records []keydir.Issued) error {
+	e := changelog.Entry{Event: changelog.Mint}
+	for _, i := range records {
+		if !i.Fetched {
+			e.Issued = append(e.Issued, minted.MintedLogin(m.contract, i))
+		}
+	}
+	if e.Issued == nil {
+		return nil
+	}
+	e.Origin = changelog.OriginOf(m.env.Context, "mint")
+	return changelog.Append(record.Folder(m.dir, m.record.Space), m.env.Now(), e)
+}
+
+func (m *run) loaded() record.Loaded {
+	return record.Loaded{Name: m.record.Space, Dir: m.dir, Info: m.record.SpaceInfo, Contract: m.contract, Topology: m.topology, Version: m.version}
+}
+
+// Signed is a credential that a service has signed itself.
+type Signed struct {
+	Credential *mint.Credential
+	Issuer     *mint.Issuer
+	Profile    *contract.Profile
+	Input      compile.Input
+	Fetched    bool // see [keydir.Issued]
+}
+
+// Record records a credential that a service has signed, as [Mint] records its own.
+func Record(env *space.Env, s record.Loaded, c Signed) (*Minted, error) {
+	m := &run{env: env, dir: s.Dir, record: s.Record(), contract: s.Contract, topology: s.Topology, version: s.Version,
+		profile: c.Profile, fetched: c.Fetched}
+	return m.finish(c.Credential, c.Issuer, nil, c.Input, nil)
+}

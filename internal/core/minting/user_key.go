@@ -1,0 +1,113 @@
+package minting
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// readKey reads an existing user's key. It refuses a revoked key, because a newer JWT would admit that user again.
+func (m *run) readKey() (err error) {
+	m.key, m.earlier = m.User, m.Earlier
+	if m.KeyFile != "" {
+		if m.seed, m.key, err = credential.ReadUserKey(m.KeyFile); err != nil {
+			return err
+		}
+		m.earlier = credential.ClaimsIn(m.KeyFile)
+	}
+	if m.User != "" && m.key != m.User {
+		return exit.Refused(fmt.Errorf("%s contains the key of %s, not of %s", show.Path(m.KeyFile), m.key, m.User), "name that user's key file")
+	}
+	for _, name := range m.topology.Accounts {
+		acc, err := m.dir.Account(m.record.Space, keydir.AccountID(m.topology.Accounts, name))
+		if err != nil {
+			return err
+		}
+		if err := m.notRevoked(acc); err != nil {
+			return err
+		}
+		if m.earlier != nil && m.earlier.IssuerAccount == acc.Public && acc.Claims.IsClaimRevoked(m.earlier) {
+			fmt.Fprintf(m.env.Notes, "cotalctl: warning: %s was revoked with all users; leave out --key if its seed may have leaked\n",
+				m.earlierName())
+		}
+	}
+	return m.notSystem()
+}
+
+func (m *run) earlierName() string {
+	if m.KeyFile == "" {
+		return "the earlier credential"
+	}
+	return show.Path(m.KeyFile)
+}
+
+func (m *run) notRevoked(acc *keydir.Account) error {
+	if _, revoked := acc.RevokedByKey(m.key); revoked {
+		return exit.Refused(fmt.Errorf("user %s is revoked", m.key), "leave out --key to mint a new user")
+	}
+	return nil
+}
+
+// notSystem refuses the key of a system credential, because the new file would expose its seed.
+func (m *run) notSystem() error {
+	for _, p := range sorted.Values(m.contract.Profiles) {
+		if p.Home == contract.SystemAccount && m.earlier != nil && m.earlier.Tags.Contains("profile:"+p.Name) {
+			return exit.Refused(fmt.Errorf("%s is a credential of the system account", m.earlierName()),
+				"leave out --key to mint a new user; cotalctl rotate system renews this one")
+		}
+	}
+	return nil
+}
+
+// keyedLifecycle returns the lifecycle that creates durables for the profile's user key, or "".
+func (m *run) keyedLifecycle() string {
+	for _, l := range sorted.Values(m.contract.Lifecycles) {
+		if l.Profile == m.profile.Name && contract.KeyParam(m.profile) != "" {
+			return l.Name
+		}
+	}
+	return ""
+}
+
+// ToProvision returns the lifecycle to provision for a newly generated user key, or "".
+func (m *Minted) ToProvision() string {
+	if m.from == nil || m.from.key != "" {
+		return ""
+	}
+	return m.from.keyedLifecycle()
+}
+
+// keepIdentity refuses to overwrite a file that has a different user key, if durables belong to that key. The directory has no copy of the
+// seed.
+func (m *run) keepIdentity() error {
+	if m.keyedLifecycle() == "" {
+		return nil
+	}
+	if held := credential.ClaimsIn(m.Out); held != nil && held.Subject != m.key {
+		return exit.Refused(
+			fmt.Errorf("%s holds the key of %s %s, which would be lost", show.Path(m.Out), contract.KeyParam(m.profile), held.Subject),
+			"to renew it, use --key "+show.Arg(m.Out)+"; for another user, name another file or remove this one")
+	}
+	return nil
+}
+
+// warnLost warns if a renewed credential lacks permissions that the earlier one had. It skips scoped credentials, which carry none.
+func (m *run) warnLost(now *jwt.UserClaims) {
+	if m.earlier == nil || now.HasEmptyPermissions() {
+		return
+	}
+	lost := slices.Concat(slices.DeleteFunc(slices.Clone(m.earlier.Pub.Allow), now.Pub.Allow.Contains),
+		slices.DeleteFunc(slices.Clone(m.earlier.Sub.Allow), now.Sub.Allow.Contains))
+	if len(lost) > 0 {
+		fmt.Fprintf(m.env.Notes, "cotalctl: warning: the new credential lacks %d of the entries of %s, such as %q; "+
+			"--key keeps only the key, so repeat the profile and its parameters\n", len(lost), m.earlierName(), lost[len(lost)-1])
+	}
+}

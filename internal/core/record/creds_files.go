@@ -1,0 +1,69 @@
+package record
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/mint"
+)
+
+// HeldFile is a .creds file in a directory. If it does not parse, Parsed is nil and Err is set.
+type HeldFile struct {
+	Name   string // the path to show to the user
+	Parsed *mint.Parsed
+	Err    error
+}
+
+// withoutCreds are large folders of a space directory that never contain credentials.
+var withoutCreds = []string{"jetstream", "resolver", "keys", "issued"}
+
+// HeldFiles reads the .creds files below a directory, sorted by path. A missing directory is not an error.
+func HeldFiles(dir string) ([]HeldFile, error) {
+	var out []HeldFile
+	err := filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
+		if err == nil && e.IsDir() && path != dir && slices.Contains(withoutCreds, e.Name()) {
+			return filepath.SkipDir
+		}
+		if err != nil || e.IsDir() || source.Junk(e.Name()) || !strings.HasSuffix(path, ".creds") {
+			return err
+		}
+		name, err := filepath.Rel(dir, path)
+		if err != nil {
+			return err
+		}
+		f, err := ReadHeld(path, filepath.ToSlash(name))
+		out = append(out, f)
+		return err
+	})
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	return out, err
+}
+
+// ReadHeld reads one .creds file. name is the path to show to the user.
+func ReadHeld(path, name string) (HeldFile, error) {
+	f := HeldFile{Name: name}
+	data, err := source.ReadFile(path)
+	if err != nil {
+		return f, err
+	}
+	f.Parsed, f.Err = mint.ReadCreds(data)
+	return f, nil
+}
+
+// LargestHeld returns the size of the largest CONNECT line among the valid .creds files below a directory.
+func LargestHeld(dir string) (int, error) {
+	files, err := HeldFiles(dir)
+	largest := 0
+	for _, f := range files {
+		if f.Parsed != nil {
+			largest = max(largest, (&mint.Credential{JWT: f.Parsed.JWT}).ConnectBytes(""))
+		}
+	}
+	return largest, err
+}

@@ -1,0 +1,55 @@
+package record
+
+import (
+	"os"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Issuers returns what the callout and the plane of a space must decide from. Callout is "" if it has neither.
+func Issuers(d *keydir.Dir, name string, now time.Time) (issuer.Expected, error) {
+	rec, err := Read(d.Path(), name)
+	want := issuer.Expected{Space: name, Plane: rec.Plane, Now: now}
+	if err != nil || !rec.Callout {
+		return want, err
+	}
+	from, err := InForce(rec)
+	if err != nil {
+		return want, err
+	}
+	if want.Contract, err = sharedContract(from); err != nil {
+		return want, err
+	}
+	want.ID = VersionOf(from)
+	if !ManagedByApply(rec) {
+		want.Earlier = rec.storedVersions
+	}
+	all, err := (&accounts.Writer{Dir: d, Space: name}).InOrder()
+	for _, a := range all {
+		if a.Account == keydir.CalloutAccount {
+			want.Callout = a.Public
+		} else {
+			want.Accounts = append(want.Accounts, a.Public)
+		}
+	}
+	return want.From(target.State{Home: Home(d.Path()), Policy: name}), err
+}
+
+// storedVersions loads the earlier versions of a contract. The logins of one that cannot be read count as outdated.
+func (r Record) storedVersions() (all []issuer.Version) {
+	current, _ := StoredVersion(r)
+	folders, _ := os.ReadDir(keydir.ContractPath(r.Dir, r.Space, ""))
+	for _, folder := range folders {
+		if folder.Name() == current {
+			continue
+		}
+		if c, err := ContractOf(AtEarlierVersion(r, folder.Name())); err == nil {
+			all = append(all, issuer.Version{Contract: c, ID: folder.Name()})
+		}
+	}
+	return all
+}

@@ -1,0 +1,135 @@
+package record
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+)
+
+// Loaded is a space with its contract. It is a plain value: reading it needs no lock, and changing a copy changes no file.
+type Loaded struct {
+	Name     string
+	Dir      *keydir.Dir // nil in the plan for a directory that does not exist yet
+	Info     keydir.SpaceInfo
+	Contract *contract.Contract
+	Topology *contract.Topology
+	Version  string // of the contract, if the space stores the contract's files
+
+	// WithoutContract says that the contract failed to load. Contract and Topology then have only the roles and the accounts.
+	WithoutContract bool
+}
+
+// Record returns the space's space.yaml with its location.
+func (s Loaded) Record() Record { return Record{s.Info, s.Dir.Path(), s.Name} }
+
+// AccountLabel returns the name of an account as plans print it.
+func (s Loaded) AccountLabel(account string) string {
+	if len(s.Topology.Accounts) > 1 && account != "" || s.Info.Callout && account == keydir.CalloutAccount {
+		return s.Name + "/" + account
+	}
+	return s.Name
+}
+
+// Account reads an account by its name in the topology.
+func (s Loaded) Account(name string) (*keydir.Account, error) {
+	return s.Dir.Account(s.Name, keydir.AccountID(s.Topology.Accounts, name))
+}
+
+// ManagedByApply reports whether the space is a policy that apply has applied.
+func (s Loaded) ManagedByApply() bool {
+	return ManagedByApply(Record{SpaceInfo: s.Info, Space: s.Name})
+}
+
+// CheckNoSystemProfile refuses a policy that needs keys of its own in a system account that is somebody else's.
+func (s Loaded) CheckNoSystemProfile() error {
+	for _, p := range sorted.Values(s.Contract.Profiles) {
+		if HasSystemKey(s.Contract, s.Topology, p) {
+			return exit.Refused(fmt.Errorf("profile %s is in the system account, which belongs to the operator", p.Name),
+				"give it a policy of its own, and apply that with --nsc")
+		}
+	}
+	return nil
+}
+
+// HasSeedOf reports whether a scoped key's seed is stored.
+func (s Loaded) HasSeedOf(k keydir.ScopedKey) (bool, error) {
+	if k.Key == "" {
+		return false, nil
+	}
+	return s.Dir.HasSeed(k.Key)
+}
+
+// Template compiles the permissions of a scoped key. pos has the positions of its parameters, and may be nil.
+func (s Loaded) Template(k keydir.ScopedKey, pos map[string]problem.Pos) (*compile.Template, error) {
+	profile, ok := s.Contract.Profiles[k.Profile]
+	if !ok {
+		return nil, exit.Refused(fmt.Errorf("scoped key %s of space %s: profile %s is not declared by %s", k.Name, s.Name, k.Profile, s.Contract.Name),
+			"remove it: cotalctl deprovision scoped "+k.Name)
+	}
+	return compile.NewTemplate(s.Contract, s.Topology, profile, jwtplan.Fixed(k, s.Name, pos), k.Account)
+}
+
+// ScopeOf returns a scoped key as the account JWT has it.
+func (s Loaded) ScopeOf(k keydir.ScopedKey) (*jwt.UserScope, error) {
+	t, err := s.Template(k, nil)
+	if err != nil {
+		return nil, err
+	}
+	role := k.Name
+	if s.Contract.Policy {
+		role = s.Name + "/" + k.Name
+	}
+	return jwtplan.Scope(s.Contract, t, k, role), nil
+}
+
+// StrandedStores names the stores of an earlier contract that the space's contract does not have under the same name in the same account.
+func (s Loaded) StrandedStores(was *contract.Contract, placed *contract.Topology) []string {
+	kept := storesOf(s.Contract, s.Topology, s.Name)
+	return slices.DeleteFunc(storesOf(was, placed, s.Name), func(store string) bool { return slices.Contains(kept, store) })
+}
+
+// storesOf describes the stores of a contract by the names that they have on the servers.
+func storesOf(c *contract.Contract, t *contract.Topology, space string) (stores []string) {
+	scope, unfit := compile.NewScope(c, t, nil, compile.Input{Values: map[string]any{compile.SpaceParam: space}})
+	for _, r := range sorted.Values(c.Resources) {
+		kind, nameOf := "stream", scope.StreamName
+		if r.Bucket {
+			kind, nameOf = "bucket", scope.BucketName
+		}
+		var name string
+		if unfit == nil {
+			name, _ = nameOf(r.ID) // the plan reports a name that cannot be compiled
+		}
+		stores = append(stores, fmt.Sprintf("%s %s in account %s", kind, cmp.Or(name, r.Name.Source), t.Account(r.ID, r.Home)))
+	}
+	return stores
+}
+
+// ForProvision describes the space for package provision.
+func (s Loaded) ForProvision() *provision.Space {
+	settings := map[string]string{}
+	for name, value := range s.Info.Settings {
+		if choice := s.Contract.Settings[name]; choice != nil {
+			maps.Copy(settings, choice.Values[value])
+		}
+	}
+	sp := &provision.Space{Contract: Limited(s.Contract, s.Info), Topology: s.Topology, Name: s.Name, Settings: settings,
+		Replicas: s.Info.Replicas}
+	if !s.ManagedByApply() { // apply has never run here, so provision made the policy's unmarked consumers
+		sp.MadeUnmarked = func(string, resources.Config) bool { return true }
+	}
+	return sp
+}

@@ -1,0 +1,137 @@
+package record
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// Place is where a command looks for a space.
+type Place struct {
+	Dir   string
+	Named bool   // the user gave --dir, so the directory must exist
+	Space string // "" means the only space
+
+	Home  string    // the records of apply that remember an environment, if they are not those of Dir
+	Notes io.Writer // may be nil
+}
+
+// Absence says how LoadFor treats a named space that does not exist.
+type Absence int
+
+// The values of Absence.
+const (
+	MustExist Absence = iota // a missing space is always an error
+	MayBeFree                // allowed if the directory has no spaces: the name is only used to compile
+)
+
+// LoadFor is Load for a space that may be provisioned in a directory, and also returns the space's name. An empty name selects the only
+// space. Several spaces must agree on contract and topology, and the returned name is then "". With --contract, any name is accepted.
+func (f Choice) LoadFor(p Place, absent Absence) (*contract.Contract, *contract.Topology, string, error) {
+	if err := p.check(); err != nil {
+		return nil, nil, "", err
+	}
+	dir, space := p.Dir, p.Space
+	switch {
+	case f.Contract != "":
+		return f.loadNamed(p)
+	case space == "":
+		only, rec, err := f.onlySpace(dir)
+		if err != nil {
+			return nil, nil, "", err
+		}
+		c, t, err := f.Load(rec)
+		return c, t, only, err
+	}
+	names, err := SpacesIn(dir)
+	if err != nil {
+		return nil, nil, "", err
+	}
+	rec, err := Read(dir, space)
+	if err == nil && rec.Contract == "" && (absent == MustExist || len(names) > 0) {
+		err = NoSpace(dir, space, names)
+	}
+	if err != nil {
+		return nil, nil, "", err
+	}
+	c, t, err := f.Load(rec)
+	return c, t, space, err
+}
+
+// loadNamed is LoadFor with --contract. An empty name selects the directory's only space, if that uses the same contract.
+func (f Choice) loadNamed(p Place) (*contract.Contract, *contract.Topology, string, error) {
+	dir, space := p.Dir, p.Space
+	c, err := p.load(f.Contract, f.Environment)
+	if err != nil {
+		return nil, nil, "", err
+	}
+	if space == "" {
+		if names, err := SpacesIn(dir); err != nil {
+			return nil, nil, "", err
+		} else if len(names) == 1 {
+			rec, err := Read(dir, names[0])
+			if err != nil {
+				return nil, nil, "", err
+			}
+			if ContractName(rec) == c.Name {
+				space = names[0]
+			}
+		}
+	}
+	rec, err := Read(dir, space)
+	if err != nil {
+		return nil, nil, "", err
+	}
+	t, err := TopologyOf(f, c, rec)
+	return c, t, space, err
+}
+
+// check fails if the user named a path that is not a space directory.
+func (p Place) check() error {
+	if !p.Named {
+		return nil
+	}
+	d, err := OpenIfMade(p.Dir)
+	if err == nil && d == nil {
+		return NoDir(p.Dir, keydir.ErrNotMade)
+	}
+	return err
+}
+
+// onlySpace returns the name of the directory's space if there is exactly one, and the first record. It fails if the spaces differ in
+// contract or topology.
+func (f Choice) onlySpace(dir string) (only string, rec Record, err error) {
+	names, err := SpacesIn(dir)
+	if err != nil || len(names) == 0 {
+		return "", rec, err
+	}
+	for i, name := range names {
+		other, err := Read(dir, name)
+		differ := ""
+		switch {
+		case err != nil:
+			return "", rec, err
+		case other.Contract == "":
+			return "", rec, NoSpace(dir, name, names)
+		case i == 0:
+			rec = other
+		case other.Contract != rec.Contract:
+			differ = "contracts"
+		case other.Topology != rec.Topology && f.Topology == "":
+			differ = "topologies"
+		}
+		if differ != "" {
+			return "", rec, exit.Usage(fmt.Errorf("--space is required, because there are %d spaces with different %s in %s", len(names), differ, show.Path(dir)),
+				"name one of: "+strings.Join(names, ", ")+"; or --"+map[string]string{"contracts": "contract", "topologies": "topology"}[differ])
+		}
+	}
+	if len(names) == 1 {
+		only = names[0]
+	}
+	return only, rec, nil
+}

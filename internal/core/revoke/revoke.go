@@ -1,0 +1,229 @@
+package revoke
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// User plans to revoke a user. Open the space [ToRevoke].
+// arg is a public key, a .creds or .jwt file, the name of a policy's user, or "*" for all users. An empty
+// account means every account that the user may be in.
+func User(s *space.Space, arg, account string) (*space.Change, error) {
+	r := &Revocation{User: arg}
+	change, err := Users(s, []*Revocation{r}, account, false)
+	if err = cmp.Or(r.Err, err); err != nil {
+		return nil, err
+	}
+	apply := change.Apply
+	change.Apply = func() error { return cmp.Or(apply(), r.Err) }
+	return change, nil
+}
+
+// Revocation is one argument of [Users] and its result.
+type Revocation struct {
+	User   string // in any form that Revoke accepts
+	Needed bool   // the user was not revoked yet
+	Err    error  // why the user is left out of the change or, after Apply, may have other credentials
+
+	target revokeTarget
+}
+
+// Users is Revoke for many users, with one push of each account. If stop is true, it skips all users after the first failure.
+func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space.Change, error) {
+	names, err := s.Chosen(account)
+	if err != nil {
+		return nil, err
+	}
+	var t revokeTarget
+	var records []keydir.Issued
+	var roster *keydir.Roster
+	resolve := func() error {
+		now, err := s.Dir.Roster(s.Name)
+		if err != nil || reflect.DeepEqual(now, roster) {
+			return err
+		}
+		roster = now
+		if records, err = s.Dir.Issued(s.Name, s.Env.Now()); err != nil {
+			return err
+		}
+		r, err := newResolver(s, names, records, roster)
+		if err == nil {
+			t = r.resolveAll(all, stop)
+		}
+		return err
+	}
+	denial := func() (keydir.Denial, error) {
+		if err := resolve(); err != nil { // apply may have given a name another key since the plan
+			return keydir.Denial{}, err
+		}
+		return revocationsOf(s, t, records, names, account == "")
+	}
+	planned, err := denial()
+	if err != nil || len(t.users) == 0 {
+		return nil, cmp.Or(err, all[0].Err)
+	}
+	if s.Info.Plane { // the plane rewrites its logins file at each start, so a rule there would not last
+		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the principal's secrets and login tokens stay valid; revoke them with cotalctl login revoke NAME")
+	} else if s.Info.Callout {
+		fmt.Fprintln(s.Env.Notes, "cotalctl: note: "+apply.TokensStay)
+		if slices.Contains(t.users, jwt.All) {
+			fmt.Fprintln(s.Env.Notes, "cotalctl: note: if the callout has a reader, logins that require an entry fail until cotalctl callout provision renews it")
+		}
+	}
+	plan, err := planOf(s, planned)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range all {
+		r.Needed = slices.ContainsFunc(sorted.Values(planned.Users), func(revoked jwt.RevocationList) bool {
+			return len(revoked) > 0 && r.User == jwt.All || slices.ContainsFunc(r.target.users, func(user string) bool { return revoked[user] > 0 })
+		})
+	}
+	elsewhere := usersElsewhere(s, records)
+	for _, r := range all {
+		if s.Request.PlanOnly && r.Err == nil { // otherwise the search must not delay the revocation
+			r.Err = elsewhere(r.User)
+		}
+	}
+	return s.BareChange(plan, func() error {
+		if err := storeAndPush(s, denial, &records); err != nil {
+			return err
+		}
+		keydir.WarnOfRevocations(s.Env.Notes, s.Dir, s.Name, s.Servers.MaxPayload())
+		for _, r := range all {
+			if r.Err == nil {
+				r.Err = cmp.Or(confirm(s, r, account == ""), elsewhere(r.User))
+			}
+		}
+		return nil
+	}), noteOthers(s, t, records)
+}
+
+// confirm fails unless a revocation has shut its user out. A name covers only the keys that the directory knows.
+func confirm(s *space.Space, r *Revocation, everywhere bool) error {
+	done := "the recorded credentials of " + r.User + " are revoked"
+	switch {
+	case r.User == jwt.All && everywhere && s.Servers.Proof.Outdated == nil && !s.Writer().Detached:
+		return s.EndGap(false)
+	case !r.target.named:
+		return nil
+	case s.Servers.Proof.Outdated != nil:
+		return exit.Refused(fmt.Errorf("%s, but %w, and the user may have newer ones", done, keydir.ErrStale),
+			"run it again from the copy that last changed the space, or revoke the user's file")
+	}
+	return space.CheckGap(s.Dir, s.Name, s.Env.Now(), done)
+}
+
+// usersElsewhere returns a function that fails for a key which is not among the space's records, but on record in another space of the
+// directory. Revoking it here shuts nobody out.
+func usersElsewhere(s *space.Space, own []keydir.Issued) func(user string) error {
+	here := slice.Group(own, func(i keydir.Issued) string { return i.User })
+	spaceOf := sync.OnceValue(func() map[string]string {
+		found := map[string]string{}
+		names, _ := s.Dir.Spaces() // damage in another space must not fail a revocation
+		for _, name := range names {
+			records, _ := s.Dir.Issued(name, s.Env.Now())
+			records, _ = minted.StillValid(s.Dir, name, records)
+			for _, i := range records {
+				found[i.User] = name
+			}
+		}
+		return found
+	})
+	return func(user string) error {
+		if here[user] != nil || !nkeys.IsValidPublicUserKey(user) || cmp.Or(spaceOf()[user], s.Name) == s.Name {
+			return nil
+		}
+		return exit.Refused(fmt.Errorf("user %s has a credential of space %s, which a revocation in space %s does not end", user, spaceOf()[user], s.Name),
+			"run it again with --space "+spaceOf()[user])
+	}
+}
+
+// ErrStopped is the error of a revocation that was left out because an earlier one failed.
+var ErrStopped = errors.New("an earlier one failed")
+
+// noteOthers lists the other credentials of the revoked users. These have their own keys, so they keep working.
+func noteOthers(s *space.Space, t revokeTarget, records []keydir.Issued) error {
+	holders := map[string]bool{}
+	for _, cred := range t.given {
+		holders[minted.HolderOf(cred)] = len(minted.TagsWithout(cred, minted.Generations...)) > 0 // without tags the holder is unknown
+	}
+	names := map[string]bool{} // listed users of one profile may have the same tags
+	for _, i := range records {
+		if _, revoked := slices.BinarySearch(t.users, i.User); revoked {
+			names[i.Name] = true
+		}
+	}
+	others := slice.Filter(records, func(i keydir.Issued) bool {
+		_, revoked := slices.BinarySearch(t.users, i.User)
+		return !revoked && holders[minted.HolderOf(i)] && (len(names) == 0 || names[i.Name] || i.Alias != "" && names[i.Alias])
+	})
+	others, err := minted.StillValid(s.Dir, s.Name, others)
+	if len(others) > 0 {
+		keys := minted.Keys(others)
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: the user has other credentials, which stay valid: %s\n", strings.Join(keys, ", "))
+	}
+	return err
+}
+
+// SigningKey removes a signing key that another program or an attacker added, which invalidates all users that it signed. An empty account
+// means all accounts.
+func SigningKey(s *space.Space, key, account string) (*space.Change, error) {
+	names, err := s.Chosen(account)
+	if err != nil {
+		return nil, err
+	}
+	denial := keydir.Denial{Signers: map[string][]string{}}
+	for _, name := range names {
+		a, err := s.Account(name)
+		if err != nil {
+			return nil, err
+		}
+		r, err := s.Dir.Rotation(s.Name, a.Account)
+		if err != nil {
+			return nil, err
+		}
+		if r != nil && r.Old == key {
+			return nil, exit.Refused(fmt.Errorf("signing key %s is the one that this directory is replacing", key),
+				"finish the rotation: cotalctl rotate signing-key --remove-old")
+		}
+		denial.Signers[a.Public] = []string{key}
+	}
+	return changeOf(s, denial)
+}
+
+// Credentials revokes credentials at once, and fails unless every server has the revocation.
+func Credentials(s *space.Space, records []keydir.Issued) error {
+	t := revokeTarget{users: minted.Keys(records), given: records}
+	set := func() (keydir.Denial, error) { return revocationsOf(s, t, nil, s.Topology.Accounts, false) }
+	planned, err := set()
+	if err == nil {
+		_, err = planOf(s, planned) // it refuses an account that would be too large
+	}
+	if err != nil {
+		return err
+	}
+	if err := storeAndPush(s, set, &records); err != nil {
+		return err
+	}
+	if err := s.Unproven(); err != nil {
+		return fmt.Errorf("only these servers refuse the credentials so far: %s; %w", strings.Join(s.Servers.Told(), ", "), err)
+	}
+	return nil
+}

@@ -1,0 +1,182 @@
+package revoke
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// revokeTarget is whom the arguments of a revocation stand for.
+type revokeTarget struct {
+	users []string        // public keys, or "*"; sorted
+	given []keydir.Issued // the credentials in the files that were named
+	named bool            // the argument is a name, which covers only the keys on record
+}
+
+// resolver finds the users that an argument stands for. It reads the accounts once, however many users are revoked.
+type resolver struct {
+	*space.Space
+	chosen  []string // the names of the accounts to revoke in
+	records []keydir.Issued
+	roster  *keydir.Roster
+
+	named     []keydir.Issued   // the credentials that have a name, with a listed user's expired ones: apply would renew those
+	accountOf map[string]string // the names of the space's accounts, by public key
+}
+
+func newResolver(s *space.Space, chosen []string, records []keydir.Issued, roster *keydir.Roster) (*resolver, error) {
+	r := &resolver{Space: s, chosen: chosen, records: records, roster: roster, accountOf: map[string]string{}}
+	r.named = slice.Filter(append(roster.Records(), records...), func(i keydir.Issued) bool { return i.Name != "" || i.Alias != "" })
+	for _, name := range s.Topology.Accounts {
+		a, err := s.Account(name)
+		if err != nil {
+			return nil, err
+		}
+		r.accountOf[a.Public] = name
+	}
+	return r, nil
+}
+
+// resolveAll sets the target or the error of each revocation, and returns the union of the targets. With stop, those after the first error
+// are left out.
+func (r *resolver) resolveAll(all []*Revocation, stop bool) (union revokeTarget) {
+	stopped := false
+	for _, one := range all {
+		if stopped {
+			one.Err = ErrStopped
+			continue
+		}
+		one.target, one.Err = r.targetOf(one.User)
+		stopped = stop && one.Err != nil
+		union.users = append(union.users, one.target.users...)
+		union.given = append(union.given, one.target.given...)
+	}
+	union.users = sorted.Set(union.users)
+	return union
+}
+
+// targetOf takes an argument for "*" or a public key, else for a file, else for a name. With an error the target is empty.
+func (r *resolver) targetOf(arg string) (revokeTarget, error) {
+	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
+		return revokeTarget{users: []string{arg}}, nil
+	}
+
+	var noFile error
+	if mayBeFile := strings.ContainsAny(arg, "./"); mayBeFile {
+		t, err := r.inFile(arg)
+		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENAMETOOLONG) {
+			return t, err
+		}
+		noFile = err
+	}
+
+	t, err := r.byNameOrID(arg)
+	switch {
+	case err != nil || len(t.users) > 0:
+		return t, err
+	case noFile != nil:
+		return revokeTarget{}, exit.Failed(noFile, "no unexpired credential on record has that name either; "+r.whoKnows(arg))
+	}
+	return revokeTarget{}, exit.Usage(fmt.Errorf("%q is not a public user key, a .creds or .jwt file, \"*\", a public signing key, "+
+		"or the name of a user with an unexpired credential", arg), r.whoKnows(arg))
+}
+
+func (r *resolver) inFile(path string) (revokeTarget, error) {
+	creds, err := credential.Credentials(path)
+	if err != nil {
+		return revokeTarget{}, err
+	}
+	for _, cred := range creds {
+		if err := r.checkOurs(cred); err != nil {
+			return revokeTarget{}, err
+		}
+	}
+	return revokeTarget{users: minted.Keys(creds), given: creds}, nil
+}
+
+// byNameOrID also takes the id with which a user of a policy was minted, as in web.alice@example.com.
+func (r *resolver) byNameOrID(name string) (revokeTarget, error) {
+	named, err := r.byName(name)
+	profile, _, _ := strings.Cut(name, ".")
+	encoded := cmp.Or(subject.NameOfID(name, profile+".", ""), name)
+	if err != nil || !r.Contract.Policy || encoded == name {
+		return named, err
+	}
+	minted, err := r.byName(encoded)
+	switch {
+	case len(named.users) == 0:
+		return minted, err
+	case len(minted.users) == 0:
+		return named, nil
+	}
+	return revokeTarget{}, exit.Usage(fmt.Errorf("%q is the name of one user and the id of another; nobody was revoked", name),
+		"revoke by key: the name has "+strings.Join(named.users, ", ")+", and the id "+strings.Join(minted.users, ", "))
+}
+
+func (r *resolver) byName(name string) (revokeTarget, error) {
+	creds, err := r.recordsOf(name)
+	if err != nil {
+		return revokeTarget{}, err
+	}
+	for _, cred := range creds {
+		if cred.Account == r.Dir.SystemAccount() { // its key may have been replaced since, which has ended it
+			continue
+		}
+		if err := r.checkOurs(cred); err != nil {
+			return revokeTarget{}, err
+		}
+	}
+	return revokeTarget{users: minted.Keys(creds), named: true}, nil
+}
+
+// recordsOf finds the credentials of a name, whether apply or mint has issued them.
+func (r *resolver) recordsOf(name string) ([]keydir.Issued, error) {
+	if !r.Contract.Policy {
+		return r.recordsCalled(name)
+	}
+	alias := name
+	for _, i := range r.named {
+		if i.Name == name && i.Alias != "" {
+			alias = i.Alias
+		}
+	}
+	return slice.Filter(r.named, func(i keydir.Issued) bool {
+		if hasName := i.Name == name || i.Name == alias || i.Alias == name; !hasName || name == "" {
+			return false
+		}
+		holder := r.roster.NameOf(i.User)
+		passedOn := holder != "" && holder != i.Name // the key now belongs to another listed user
+		return !passedOn
+	}), nil
+}
+
+// checkOurs fails unless a credential belongs to one of the chosen accounts or to the space's system keys.
+func (r *resolver) checkOurs(cred keydir.Issued) error {
+	account, inSpace := r.accountOf[cred.Account]
+	switch {
+	case inSpace && slices.Contains(r.chosen, account), r.SignedBySystemKey(cred):
+		return nil
+	case inSpace:
+		return exit.Refused(fmt.Errorf("user %s is not in account %s", cred.User, r.chosen[0]), "leave --account out")
+	case cred.Account == r.Dir.SystemAccount():
+		return exit.Refused(fmt.Errorf("user %s is in the system account, not in space %s", cred.User, r.Name), space.ReplaceSystem(r.Dir))
+	}
+	return exit.Refused(fmt.Errorf("user %s is in account %s, which does not belong to space %s", cred.User, cred.Account, r.Name),
+		"name its space with --space, or its directory with --dir")
+}

@@ -1,0 +1,89 @@
+package rotate
+
+import (
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// keyHolders classifies an account's credentials before its old signing key is removed.
+type keyHolders struct {
+	replaced []keydir.Issued // signed by the old key; the user also has one from the new key
+	left     []keydir.Issued // signed by the old key; the user has no other
+	fresh    int             // number signed by the new key
+}
+
+// holders sorts unexpired credentials by whether a key rotation would leave their user without one. It ignores revoked and
+// fetched ones.
+func holders(records []keydir.Issued, revoked jwt.RevocationList, r *keydir.Rotation) keyHolders {
+	var h keyHolders
+	fresh := map[string]bool{}
+	var old []keydir.Issued
+	for _, i := range records {
+		switch {
+		case i.Fetched || jwtplan.IsRevoked(revoked, i):
+		case i.Issuer == r.New:
+			fresh[minted.HolderOf(i)] = true
+			h.fresh++
+		case i.Issuer == r.Old:
+			old = append(old, i)
+		}
+	}
+	for _, i := range old {
+		if fresh[minted.HolderOf(i)] {
+			h.replaced = append(h.replaced, i)
+		} else {
+			h.left = append(h.left, i)
+		}
+	}
+	return h
+}
+
+// credentialsOf returns an account's unexpired credentials: those on record, those stored with the space and, if connected is set, those in use
+// right now.
+func credentialsOf(s *space.Space, acc *keydir.Account, connected bool) ([]keydir.Issued, error) {
+	now := s.Env.Now()
+	records, err := s.Dir.Issued(s.Name, now)
+	if err != nil {
+		return nil, err
+	}
+	names, err := s.Dir.ListCreds(s.Name)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		i, err := keptCreds(s, name)
+		if err != nil {
+			return nil, err
+		}
+		if i.Expires >= now.Unix() {
+			records = append(records, i)
+		}
+	}
+	var live []keydir.Issued
+	if connected {
+		if live, err = s.ConnectedUsers(acc); err != nil {
+			return nil, err
+		}
+	}
+	for _, i := range live {
+		if !slices.ContainsFunc(records, func(r keydir.Issued) bool { return r.User == i.User && r.Issuer == i.Issuer }) {
+			records = append(records, i)
+		}
+	}
+	return slices.DeleteFunc(records, func(i keydir.Issued) bool { return i.Account != acc.Public }), nil
+}
+
+func keptCreds(s *space.Space, name string) (keydir.Issued, error) {
+	path, err := s.Dir.Creds(s.Name, name)
+	if err != nil {
+		return keydir.Issued{}, err
+	}
+	return credential.Credential(path)
+}

@@ -1,0 +1,150 @@
+package rotate
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/effect"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// Operator plans to replace the key that signs the directory's accounts. A server trusts the new key only after a restart with the
+// new configuration. The returned function unlocks the directory.
+//
+// With a rootFile, the operator also gets a new root key, whose seed is written only there. If the root was not offline before, that is
+// the only change, and no server needs a restart.
+func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change, func(), error) {
+	d, err := keydir.Open(req.Dir)
+	if errors.Is(err, keydir.ErrNotMade) {
+		return nil, nil, record.NoDir(req.Dir, keydir.ErrNotMade)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := space.RefuseGuest(d, "replace its key", "that is up to the operator's owner, and needs a restart of every server"); err != nil {
+		return nil, nil, err
+	}
+	s := space.NewSpace(env, req, space.ToReplaceOperator)
+	s.Name = ""
+	s.Dir = d
+	if err := s.Lock(); err != nil {
+		s.Close()
+		return nil, nil, err
+	}
+	s.Attach()
+	change := &space.Change{Plan: space.NewPlan(""), Told: func() []string { return nil }, Apply: func() error { return nil }}
+	switch {
+	case rootFile == "" && d.RootOffline():
+		err = exit.Refused(errors.New("the root key is offline, and a rotation replaces it too"), "name a file for the new one with --take-root FILE")
+	case rootFile == "" || !d.OneOperatorKey():
+		change, err = planOperator(s)
+	}
+	if err == nil && rootFile != "" {
+		err = planRoot(s, change, rootFile)
+	}
+	if err != nil {
+		s.ReleaseLock()
+		return nil, nil, err
+	}
+	rotate := change.Apply
+	change.Apply = func() error { return space.Logger{s}.Around(change.Plan, rotate) }
+	return change, s.ReleaseLock, nil
+}
+
+// planRoot extends a change so that it ends with a new root key, whose seed is in file.
+func planRoot(s *space.Space, change *space.Change, file string) error {
+	if files.Inside(s.Dir.Path(), file) {
+		return exit.Usage(errors.New("--take-root names a file inside the directory"), "name a file that you can move to an offline place")
+	}
+	if _, err := os.Lstat(file); err == nil && s.Dir.RootOffline() {
+		return exit.Refused(fmt.Errorf("%s exists, and the root key is already offline", show.Path(file)),
+			"with a new file, this replaces the signing key too, and every server needs a restart")
+	} else if err == nil {
+		return exit.Refused(fmt.Errorf("%s exists", show.Path(file)), "name a new file; it may have the only copy of a key")
+	}
+	change.Plan.Actions = append(change.Plan.Actions, provision.Action{Kind: provision.KindKey, Name: "root key", Action: provision.Create,
+		Diff: []string{"its seed is only in " + show.Path(file) + "; the directory keeps a signing key"}})
+	rotate := change.Apply
+	change.Apply = func() error {
+		root, err := nkeys.CreatePairWithRand(nkeys.PrefixByteOperator, s.Env.Rand)
+		if err != nil {
+			return err
+		}
+		defer root.Wipe()
+		seed, _ := root.Seed() // a new pair has one
+		return target.InTurn(func() error { return effect.Before(s.Env.Context) }, func() error { return files.Create(file, seed) }, rotate,
+			func() error { return s.Update(func(accounts.Record) error { return s.Dir.SetRoot(root, s.Env.Now()) }) }, s.WriteConfig)
+	}
+	return nil
+}
+
+// checkRestartable refuses a new operator while a broker runs on the directory, or while servers elsewhere may be forgotten.
+func checkRestartable(s *space.Space) error {
+	running, err := s.Dir.RunningBroker(s.Env.Context)
+	if err == nil && running != nil {
+		err = exit.Refused(fmt.Errorf("a broker runs on %s: %s", show.Path(s.Request.Dir), connect.Redacted(running.URL)),
+			"stop it first: it would keep trusting the old operator, and refuse every account that the new one signs")
+	}
+	if err == nil && s.Request.Server == "" {
+		err = s.Servers.CheckNoRemoteServers("")
+	}
+	return errors.Join(err, space.AllHere(s.Dir))
+}
+
+func planOperator(s *space.Space) (*space.Change, error) {
+	if err := checkRestartable(s); err != nil {
+		return nil, err
+	}
+	all, err := s.Dir.Accounts()
+	if err != nil {
+		return nil, err
+	}
+	held, warning, err := serverAccounts(s, all)
+	if err != nil {
+		return nil, err
+	}
+	next, err := keydir.PlanOperator(s.Dir, all)
+	if err != nil {
+		return nil, err
+	}
+	actions := []provision.Action{{Kind: provision.KindKey, Name: "operator key", Action: provision.Create,
+		Diff: []string{s.Dir.SignerKey() + " → a new one" + inAgent(next) + "; the old key is removed from the directory"}}}
+	if warning != "" {
+		actions[0].Diff = append(actions[0].Diff, "warning: "+warning)
+	}
+	for _, a := range all {
+		if err := s.Dir.CheckCurrent(a, held); err != nil && !s.Request.Offline {
+			return nil, exit.Refused(errors.Unwrap(err), "use that copy; if a thief of the operator key made the change, use --offline")
+		} else if err != nil {
+			actions[0].Diff = append(actions[0].Diff, "warning: the servers have a later version of account "+a.Name+", of which only the revocations stay")
+		}
+	}
+	onServers := keydir.Revocations(held, s.Env.Now())
+	for _, a := range append([]*keydir.Account{{Name: contract.SystemAccount, Claims: s.Dir.SystemClaims()}}, all...) {
+		diff := []string{"signed by the new operator"}
+		if n := keydir.KeepRevocations(a.Claims, onServers); n > 0 {
+			diff = append(diff, "keeps "+textfmt.Count(n, "revocation")+" that only the servers had")
+		}
+		actions = append(actions, provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Update, Diff: diff})
+	}
+	return &space.Change{Plan: space.NewPlan("", actions...), Told: func() []string { return nil }, Apply: func() error {
+		if err := s.Update(func(r accounts.Record) error { return r.ReplaceOperator(held, s.Env.Rand) }); err != nil {
+			return err
+		}
+		return s.WriteConfig()
+	}}, nil
+}

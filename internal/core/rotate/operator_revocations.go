@@ -1,0 +1,78 @@
+package rotate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// serverAccounts returns the JWTs that servers have for the accounts: those in resolver folders on this machine and, with --server, those
+// of the running servers. warning names the recorded servers that it could not read.
+func serverAccounts(s *space.Space, accounts []*keydir.Account) (tokens []string, warning string, err error) {
+	keys := []string{s.Dir.SystemAccount()}
+	for _, a := range accounts {
+		keys = append(keys, a.Public)
+	}
+	known, err := s.Dir.Servers()
+	if err != nil {
+		return nil, "", err
+	}
+	tokens = s.Dir.Resolved("", keys)
+	var read, unread []string
+	for _, server := range known {
+		if server.Store == "" { // that is the directory's own store, which is read above
+			continue
+		}
+		if found := s.Dir.Resolved(server.Store, keys); len(found) > 0 {
+			tokens, read = append(tokens, found...), append(read, server.Address)
+		}
+	}
+	if s.Request.Server != "" {
+		asked, err := askServers(s, keys)
+		return append(tokens, asked...), "", err
+	}
+	for _, server := range known {
+		if !slices.Contains(read, server.Address) && !slices.Contains(unread, server.Address) {
+			unread = append(unread, server.Address)
+		}
+	}
+	if len(unread) > 0 {
+		warning = fmt.Sprintf("revocations that only %s knows are dropped; to keep them, name it with --server while it runs",
+			strings.Join(unread, ", "))
+	}
+	return tokens, warning, nil
+}
+
+// askServers looks up accounts on every running server. It takes the names of the system credentials from the first space's contract.
+func askServers(s *space.Space, keys []string) (tokens []string, err error) {
+	names, err := s.Dir.Spaces()
+	if err != nil || len(names) == 0 {
+		return nil, err
+	}
+	rec, err := record.Read(s.Request.Dir, names[0])
+	if err == nil {
+		s.Contract, err = record.ContractOf(rec)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.Attach()
+	v := &s.Servers
+	defer v.Close()
+	if err := target.InTurn(v.Start, v.LinkAll, v.Missed); err != nil {
+		return nil, err
+	}
+	for _, key := range keys {
+		held, err := s.Servers.Held(key)
+		if err != nil {
+			return nil, err
+		}
+		tokens = append(tokens, held...)
+	}
+	return tokens, nil
+}

@@ -1,0 +1,177 @@
+package rotate
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// RemoveOldKey plans to remove the old signing key of one account, or of all for "". Unless abandon is set, it refuses if a user has no
+// credential from the new key, or if a delivered file still depends on the old one.
+func RemoveOldKey(s *space.Space, account string, abandon bool, find func(space string) ([]Delivered, error)) (*space.Change, error) {
+	o, err := newRotation(s, account, true)
+	if err != nil {
+		return nil, err
+	}
+	delivered, err := find(s.Name)
+	if err != nil && !abandon { // after a theft, nothing may hold the removal up
+		return nil, err
+	}
+	var head []provision.Action
+	for _, k := range o.keys {
+		act, err := removal(s, k, abandon)
+		if err != nil {
+			return nil, err
+		}
+		if act.Action == provision.Delete && !k.dropped {
+			addDelivered(s, k, &act, abandon, delivered)
+		}
+		head = append(head, act)
+	}
+	return s.AccountChange(space.NewPlan(s.Name, append(head, o.AccountUpdates()...)...), o.applyRemoval), nil
+}
+
+// removal returns the plan action for removing an old key.
+func removal(s *space.Space, k *keyRotation, abandon bool) (provision.Action, error) {
+	act := keyAction(s, k)
+	switch {
+	case k.rotation == nil:
+		act.Diff = []string{"no rotation is in progress"}
+		return act, nil
+	case !k.seed:
+		act.Action = provision.Refuse
+		act.Reason = fmt.Sprintf("the seed of the new key %s is missing, so no key would be left to sign with: restore it from a backup of %s",
+			k.rotation.New, show.Path(s.Dir.Path()))
+		return act, nil
+	case !k.overlap && !k.dropped:
+		act.Action, act.Reason = provision.Refuse, "the account does not name the new key yet: run it without --remove-old first"
+		return act, nil
+	}
+	act.Action, act.Diff = provision.Delete, []string{fmt.Sprintf("%s → %s", k.rotation.Old, k.rotation.New)}
+	if slices.ContainsFunc(s.Info.Scoped, func(scoped keydir.ScopedKey) bool { return scoped.Account == k.name }) {
+		act.Diff = append(act.Diff, "the scoped keys of profiles stay, and so do their users; cotalctl deprovision scoped NAME removes one")
+	}
+	if k.dropped {
+		return act, nil // an earlier run checked the holders before it dropped the key
+	}
+	return act, addEndedCredentials(s, k, &act, abandon)
+}
+
+// addEndedCredentials lists the credentials that stop working without the old key, and refuses the action if a user has no other.
+func addEndedCredentials(s *space.Space, k *keyRotation, act *provision.Action, abandon bool) error {
+	records, err := credentialsOf(s, k.account, !abandon)
+	if err != nil {
+		return err
+	}
+	complete, err := s.Dir.IssuedComplete(s.Name)
+	if err != nil {
+		return err
+	}
+	h := holders(records, k.account.Claims.Revocations, k.rotation)
+	for _, i := range h.replaced {
+		act.Diff = append(act.Diff, "invalidates "+minted.Describe(i)+" whose user has a credential from the new key")
+	}
+	for _, i := range h.left {
+		act.Diff = append(act.Diff, "invalidates "+minted.Describe(i)+" whose user has no other credential")
+	}
+	switch {
+	case abandon:
+	case len(h.left) > 0:
+		act.Action = provision.Refuse
+		act.Reason = fmt.Sprintf("%s is signed by the old key, and its user has no other credential (%d in all): mint it again, revoke it, "+
+			"wait until it expires, or give it up with --abandon", minted.Describe(h.left[0]), len(h.left))
+	case h.fresh == 0 && !complete:
+		act.Action = provision.Refuse
+		act.Reason = "no credential is known to be minted with the new key, and older ones may not be on record: " +
+			"mint the credentials that you need again, or run this with --abandon"
+	}
+	return nil
+}
+
+// Delivered is a file in a folder that apply has written credentials to.
+type Delivered struct {
+	Path      string
+	Inherited bool // the directory was in another place then: it has moved since, or is a copy
+	keydir.Issued
+}
+
+// addDelivered refuses to remove the key of a file that works. A run of apply renews only the files of its own folder.
+func addDelivered(s *space.Space, k *keyRotation, act *provision.Action, abandon bool, delivered []Delivered) {
+	var held []Delivered
+	place := func(file Delivered) [2]string { return [2]string{filepath.Dir(file.Path), file.User} }
+	works := func(file Delivered) bool {
+		return file.Expires >= s.Env.Now().Unix() && !jwtplan.IsRevoked(k.account.Claims.Revocations, file.Issued)
+	}
+	var listed map[string]*keydir.Member
+	if roster, err := s.Dir.Roster(s.Name); err == nil { // without it, no file counts as renewed
+		listed = roster.Users
+	}
+	renewed := map[[2]string]bool{}
+	for _, file := range delivered {
+		name := filepath.Base(file.Path)
+		ownName := listed[strings.TrimSuffix(name, filepath.Ext(name))] != nil // the one that apply writes, and clients read
+		renewed[place(file)] = renewed[place(file)] || ownName && file.Issuer == k.rotation.New && works(file)
+	}
+	for _, file := range delivered {
+		if works(file) && file.Issuer == k.rotation.Old {
+			if !renewed[place(file)] { // otherwise it is a saved copy
+				held = append(held, file)
+			}
+			act.Diff = append(act.Diff, "invalidates the file "+show.Path(file.Path))
+		}
+	}
+	if len(held) == 0 || abandon {
+		return
+	}
+	remedy := "run apply with that folder, delete the file, or give it up with --abandon"
+	if held[0].Inherited {
+		remedy = "it was delivered from another place; in a drill, leave that folder alone and add --abandon; if the directory has moved, " + remedy
+	}
+	act.Action = provision.Refuse
+	act.Reason = fmt.Sprintf("%s is signed by the old key (%d in all): %s", show.Path(held[0].Path), len(held), remedy)
+}
+
+func (o *rotation) applyRemoval() error {
+	keys := slices.DeleteFunc(o.keys, func(k *keyRotation) bool { return k.rotation == nil })
+	var old []*keyProbe
+	defer func() {
+		for _, p := range old {
+			p.close()
+		}
+	}()
+	for _, k := range keys {
+		if k.overlap { // if a killed run dropped the old key, the servers may not know the new one yet
+			if err := checkAdmits(o.Space, k, k.rotation.New); err != nil {
+				return err
+			}
+		}
+		p, err := newProbe(o.Space, k, k.rotation.Old)
+		if err != nil {
+			return err
+		}
+		old = append(old, p)
+	}
+	if err := o.SyncAccounts(); err != nil {
+		return err
+	}
+	for i, k := range keys {
+		if err := old[i].awaitDistrusted(); err != nil {
+			return err
+		}
+		if err := checkAdmits(o.Space, k, k.rotation.New); err != nil {
+			return err
+		}
+		if err := o.Dir.EndRotation(o.Name, keydir.AccountID(o.Topology.Accounts, k.name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,102 @@
+package space
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+)
+
+// AdminRole is the role of the scoped key in the system account with which cotalctl login lists and drops connections. No policy can have it,
+// because it does not begin with a space's name and a slash.
+const AdminRole = "cotalctl:login"
+
+// adminRequests are all that its users may publish.
+var adminRequests = jwt.StringList{"$SYS.REQ.SERVER.PING.JSZ", "$SYS.REQ.SERVER.PING.STATSZ", "$SYS.REQ.ACCOUNT.*.CONNZ", "$SYS.REQ.SERVER.*.KICK"}
+
+// LacksAdmin reports whether the key is missing, and can be added.
+func (s *Space) LacksAdmin() (bool, error) {
+	if s.Dir.Guest() {
+		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the system account is the operator's, so cotalctl login will not list or drop connections")
+		return false, nil
+	}
+	key, _, _, err := s.Dir.SystemSigner(AdminRole)
+	if err == nil {
+		key.Wipe()
+	}
+	if !errors.Is(err, keydir.ErrNotFound) {
+		return false, err
+	}
+	held, err := s.Servers.Held(s.Dir.SystemAccount())
+	return err == nil && !s.Dir.SystemAhead(held), err
+}
+
+// RestoreAdmin makes the key for a restored callout, because no backup has the system account.
+func (s *Space) RestoreAdmin() error {
+	if !s.Info.Callout || !s.Contract.Policy {
+		return nil
+	}
+	lacks, err := s.LacksAdmin()
+	if lacks {
+		err = s.AddAdmin()
+	}
+	if err != nil {
+		return err
+	}
+	return s.Servers.convergeSystem()
+}
+
+func (s *Space) AddAdmin() error {
+	key, public, err := s.newSigningKey()
+	if err != nil {
+		return err
+	}
+	held, err := s.Servers.Held(s.Dir.SystemAccount())
+	if err != nil {
+		return err
+	}
+	if err := s.Dir.KeepSigningKey(key); err != nil {
+		return err
+	}
+	scope := jwt.NewUserScope()
+	scope.Key, scope.Role, scope.Description = public, AdminRole, "lists and drops connections for cotalctl login"
+	scope.Template.Pub.Allow, scope.Template.Sub.Allow = adminRequests, jwt.StringList{"_INBOX_login.{{subject()}}.>"}
+	scope.Template.AllowedConnectionTypes = jwt.StringList{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
+	return s.Update(func(record accounts.Record) error {
+		return record.EditSystem(held, func(c *jwt.AccountClaims) {
+			for _, lost := range keydir.ScopesByRole(c, AdminRole) {
+				c.SigningKeys.Remove(lost.Key)
+			}
+			c.SigningKeys.AddScopedSigner(scope)
+		})
+	})
+}
+
+// LoginAdmin returns the options to connect as a system user who may list and drop connections. The user exists only in memory. It fails with
+// [keydir.ErrNotFound] unless callout provision has made the key.
+func LoginAdmin(env *Env, d *keydir.Dir) ([]nats.Option, error) {
+	signer, system, _, err := d.SystemSigner(AdminRole)
+	if err != nil {
+		return nil, err
+	}
+	defer signer.Wipe()
+	user, err := nkeys.CreatePairWithRand(nkeys.PrefixByteUser, env.Rand)
+	if err != nil {
+		return nil, err
+	}
+	public, _ := user.PublicKey() // a new pair has one
+	c := jwt.NewUserClaims(public)
+	c.Name, c.IssuerAccount, c.Expires = ClientName+" login", system.Public, env.Now().Add(BriefLifetime).Unix()
+	c.SetScoped(true)
+	token, err := keydir.SignUser(c, signer, env.Now())
+	return []nats.Option{nats.UserJWT(func() (string, error) { return token, nil }, user.Sign), nats.CustomInboxPrefix("_INBOX_login." + public)}, err
+}
+
+// BriefLifetime limits the lifetime of an unrecorded credential.
+const BriefLifetime = 5 * time.Minute

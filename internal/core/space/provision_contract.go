@@ -1,0 +1,153 @@
+package space
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+)
+
+// schemaLine is what matrix export puts before each file.
+var schemaLine = lazy.Regexp(`\A# yaml-language-server: .*\n`)
+
+// contractActions shows how the contract that is being provisioned differs from the stored one, and which credentials keep what it no longer
+// grants.
+func (p *spacePlanner) contractActions() ([]provision.Action, error) {
+	stored, err := record.StoredVersion(p.Recorded)
+	if err != nil || p.Version == "" && stored == "" {
+		return nil, err
+	}
+	stored = record.VersionOr(stored, p.Recorded.Contract)
+	next, texts := p.nextVersion()
+	if stored == "" {
+		return nil, p.noteUnversioned()
+	}
+	var actions []provision.Action
+	onlyExtends := record.BuiltIn(stored) && p.Contract.Base != nil && p.Contract.Base.Name == stored
+	if stored != next && !onlyExtends {
+		was, _ := record.ContractFiles(record.AtEarlierVersion(p.Recorded, stored).Contract)
+		changed := provision.Action{Kind: provision.KindContract, Name: p.Contract.Name, Action: provision.Update, Diff: []string{}}
+		for _, name := range sorted.Set(sorted.Keys(was), sorted.Keys(texts)) {
+			switch before, after := was[name], texts[name]; {
+			case before == nil:
+				changed.Diff = append(changed.Diff, name+": added")
+			case after == nil:
+				changed.Diff = append(changed.Diff, name+": removed")
+			case !bytes.Equal(schemaLine().ReplaceAll(before, nil), schemaLine().ReplaceAll(after, nil)):
+				changed.Diff = append(changed.Diff, name+": changed")
+			}
+		}
+		changed.Diff = append(changed.Diff, p.leftBehind(stored)...)
+		actions = append(actions, changed)
+	}
+	all, err := minted.OverprivilegedUnder(p.Dir, p.Recorded, p.Contract, next, p.Env.Now())
+	if len(all) == 0 {
+		return actions, err
+	}
+	lines := slice.Map(all, minted.Overprivileged.String)
+	return append(actions, provision.Action{Kind: provision.KindCredential, Name: "outdated", Action: provision.None,
+		Diff: append(lines, "to end them now: "+minted.RevokeCommand(p.Name))}), err
+}
+
+// leftBehind returns a line of the plan for each store that only an earlier version declares.
+func (p *spacePlanner) leftBehind(version string) []string {
+	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(p.Recorded, version))
+	if err != nil {
+		return nil // the outdated credentials say that it cannot be read
+	}
+	return slice.Map(p.StrandedStores(was, placed), func(store string) string { return "no longer uses the " + store + ", which keeps its messages" })
+}
+
+// noteUnversioned says that the credentials of an earlier release cannot be compared with the contract that is stored first.
+func (p *spacePlanner) noteUnversioned() error {
+	if !p.Provisioned() {
+		return nil
+	}
+	issued, err := p.Dir.Issued(p.Name, p.Env.Now())
+	if err == nil {
+		issued, err = minted.StillValid(p.Dir, p.Name, issued)
+	}
+	if len(issued) > 0 {
+		fmt.Fprintf(p.Env.Notes, "cotalctl: note: %s of an earlier release will count as minted under this contract; cotalctl audit finds "+
+			"the files that have more\n", textfmt.Count(len(issued), "valid credential"))
+	}
+	return err
+}
+
+// nextVersion returns the version that is being provisioned, and its files.
+func (s *Space) nextVersion() (string, map[string][]byte) {
+	if !record.BuiltIn(s.Info.Contract) {
+		return s.Version, s.texts
+	}
+	texts, _ := record.ContractFiles(s.Info.Contract)
+	return s.Info.Contract, texts
+}
+
+// storeContract keeps the text that is being provisioned. That of a built-in contract is kept only when the space leaves it or returns to it.
+func (s *Space) storeContract() error {
+	returns := record.BuiltIn(s.Info.Contract) && filepath.IsAbs(s.Was)
+	if s.Version == "" && !returns {
+		return nil
+	}
+	if record.BuiltIn(s.Was) {
+		texts, _ := record.ContractFiles(s.Was)
+		if err := keydir.StoreContract(s.Dir, s.Name, s.Was, texts, s.Env.Now()); err != nil {
+			return err
+		}
+	}
+	version, texts := s.nextVersion()
+	return keydir.StoreContract(s.Dir, s.Name, version, texts, s.Env.Now())
+}
+
+// Source is where a contract that is being provisioned was read.
+type Source struct {
+	Records target.State
+	Name    string
+	Path    string
+	Texts   map[string][]byte // the files of a folder
+	Policy  []byte            // or the text of a policy
+	InForce bool
+}
+
+// DiffersFromStored is false if the files of the contract differ from those in force only in comments and layout.
+func (s *Space) DiffersFromStored() bool {
+	stored, err := record.StoredVersion(s.Recorded)
+	if err != nil || stored == "" {
+		return true
+	}
+	was, _ := record.ContractFiles(record.AtEarlierVersion(s.Recorded, stored).Contract) // without them it differs
+	return !maps.EqualFunc(was, s.texts, source.SaysTheSame)
+}
+
+// Source returns nil for a contract that is built in, or that only the directory has.
+func (s *Space) Source() *Source {
+	info, err := os.Stat(s.Info.Contract)
+	if s.Version == "" || err != nil {
+		return nil
+	}
+	stored, _ := record.StoredVersion(s.Recorded) // the plan reports the error
+	from := &Source{Records: target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}, Name: s.Contract.Name, Path: s.Info.Contract,
+		InForce: stored == s.Version}
+	switch {
+	case files.Inside(from.Records.Home, from.Path):
+		return nil
+	case info.IsDir():
+		from.Texts = s.texts
+	default:
+		from.Policy = sorted.Values(s.texts)[0]
+	}
+	return from
+}

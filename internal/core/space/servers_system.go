@@ -1,0 +1,61 @@
+package space
+
+import (
+	"cmp"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
+)
+
+// OldPusher returns the connection made with the old credential for pushing accounts. The channel closes with it, which shows that the old
+// key is no longer trusted. It returns nil if there is no connection, or if a killed run already replaced the credential.
+func (v *Servers) OldPusher() (*nats.Conn, chan struct{}, error) {
+	if v.Home.Pusher == nil {
+		return nil, nil, nil
+	}
+	path, err := SystemCreds(v.Dir, v.Contract, contract.RolePushClaims)
+	if err != nil {
+		return nil, nil, err
+	}
+	used, err := credential.Credential(cmp.Or(v.Req.Creds, path))
+	if err != nil {
+		return nil, nil, err
+	}
+	next, err := v.Dir.SystemNext()
+	if err != nil || used.Issuer == next {
+		return nil, nil, err
+	}
+	old, closed := v.Home.Pusher, make(chan struct{})
+	old.SetClosedHandler(func(*nats.Conn) { close(closed) })
+	return old, closed, nil
+}
+
+// NewPusher tests the new push credential on every named server, and then switches all links to the new credentials.
+func (v *Servers) NewPusher() error {
+	path, err := v.Dir.StagedCreds(v.Contract.Roles[contract.RolePushClaims])
+	if err != nil {
+		return err
+	}
+	for _, url := range v.MemberURLs() {
+		nc, err := v.at(url).systemFile(path)
+		if err != nil {
+			return err
+		}
+		nc.Close()
+	}
+	if !v.External() {
+		return nil
+	}
+	monitor, err := v.Dir.StagedCreds(v.Contract.Roles[contract.RoleDoctor])
+	for _, l := range v.writer.Links { // the servers close the old connections
+		if err == nil {
+			l.Pusher, err = v.at(l.URL).systemFile(path)
+		}
+		if err == nil {
+			l.Doctor, err = v.at(l.URL).systemFile(monitor)
+		}
+	}
+	return err
+}

@@ -1,0 +1,100 @@
+package transfer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// Adopt plans to go on with a stale directory, because the copy that changed the accounts is lost. It keeps that copy's revocations, and
+// brings back no signing key that the servers have dropped.
+func Adopt(s *space.Space) (*space.Change, error) {
+	if !s.Provisioned() {
+		return nil, exit.Usage(fmt.Errorf("there is no space %s to adopt", s.Name), "leave --adopt out")
+	}
+	own, heldOf := map[string]*keydir.Account{}, map[string][]string{}
+	var outdated error
+	for _, name := range s.Topology.Accounts {
+		a, held, err := s.WithHeld(name)
+		if err == nil {
+			err = s.Dir.CheckSigned(a, held) // CheckCurrent ignores the revisions of another operator
+		}
+		if err != nil {
+			return nil, err
+		}
+		own[name], heldOf[name], outdated = a, held, cmp.Or(outdated, s.Dir.CheckCurrent(a, held))
+	}
+	if !errors.Is(outdated, keydir.ErrStale) {
+		return s.AccountChange(space.NewPlan(s.Name), s.Servers.Converge), outdated
+	}
+	u, since := &space.AccountUpdate{Space: s, Edit: space.AccountEdit{Adopt: true}}, s.Env.Now()
+	var actions []provision.Action
+	var gone []string
+	for _, name := range s.Topology.Accounts {
+		a, held := own[name], heldOf[name]
+		since = time.Unix(min(since.Unix(), a.Claims.IssuedAt), 0)
+		action := provision.Action{Kind: provision.KindAccount, Name: s.AccountLabel(name), Account: name, Action: provision.Update,
+			Diff: []string{"gets this directory's permissions, and keeps all revocations"}}
+		newest, _ := s.Dir.Newest(a, held, s.Env.Now())
+		for _, key := range sorted.Keys(a.Claims.SigningKeys) {
+			if newest != "" && !keydir.SignedBy(newest, key) {
+				gone, action.Diff = append(gone, key), append(action.Diff, "signing key "+key+" stays removed")
+			}
+		}
+		actions = append(actions, action)
+	}
+	return s.AccountChange(space.NewPlan(s.Name, actions...), func() error { return adopt(u, since, gone) }), nil
+}
+
+// adopt raises the revisions last, so that the directory is still stale after a kill.
+func adopt(u *space.AccountUpdate, since time.Time, gone []string) error {
+	if err := u.BeginGap(since); err != nil {
+		return err
+	}
+	for _, name := range u.Topology.Accounts {
+		if err := replaceGone(u, name, gone); err != nil {
+			return err
+		}
+	}
+	u.Edit.Dropped = gone
+	u.Info.Scoped = slices.DeleteFunc(slices.Clone(u.Info.Scoped), func(k keydir.ScopedKey) bool { return slices.Contains(gone, k.Key) })
+	return target.InTurn(u.WriteRecord, u.InspectAccounts, u.SyncAccounts)
+}
+
+// replaceGone rotates an account's signing key, in the directory only, until none of its unscoped keys is in gone.
+func replaceGone(u *space.AccountUpdate, name string, gone []string) error {
+	for {
+		account, err := u.Account(name)
+		if err != nil {
+			return err
+		}
+		rotation, err := u.Dir.Rotation(u.Name, account.Account)
+		if err != nil {
+			return err
+		}
+		if old := cmp.Or(rotation, &keydir.Rotation{}).Old; !slices.Contains(gone, account.Signing) && !slices.Contains(gone, old) {
+			return nil
+		}
+		spec := u.AccountSpec(name)
+		if spec.Rotation, err = u.Dir.BeginRotation(spec); err != nil {
+			return err
+		}
+		for _, spec.DropOld = range []bool{false, true} {
+			if err := u.Ensure(spec); err != nil {
+				return err
+			}
+		}
+		if err := u.Dir.EndRotation(u.Name, spec.Account); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,204 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/core/space/backup"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// contents is the part of a backup that holds the space's files and the list of its streams. Each stream's data is in another part.
+type contents struct {
+	Bundle  *keydir.Bundle `json:"space"`
+	Streams Inventory      `json:"streams"`
+}
+
+func streamPart(account string, i int) string { return fmt.Sprintf("streams/%s/%d", account, i) }
+
+// backupRound orders the snapshots of a running space. Streams that refer to messages come before the streams with those messages, so
+// nothing in a backup points past the end of a stream.
+func backupRound(s snapshot.Stream) int {
+	switch {
+	case s.Copies():
+		return 0
+	case strings.HasPrefix(s.Name, "KV_"):
+		return 1
+	}
+	return 2
+}
+
+// Export writes the space into a backup and commits it. The caller aborts the backup after an error. It also works after [Block].
+func Export(s *space.Space, w *backup.Writer) (backup.Manifest, error) {
+	if err := s.Servers.CheckStreamsAreLocal(); err != nil {
+		return backup.Manifest{}, err
+	}
+	if note, err := s.Dir.Restoring(s.Name); err != nil || note != nil && note.Stage < keydir.RestoreProven {
+		return backup.Manifest{}, cmp.Or(err, record.Record{s.Info, s.Request.Dir, s.Name}.Here())
+	}
+	err := s.Dir.SignerReady() // before the long copy
+	if err != nil {
+		return backup.Manifest{}, err
+	}
+	var all contents
+	if all.Streams, err = takeStreams(s, w); err != nil {
+		return backup.Manifest{}, err
+	}
+	m := backup.Manifest{Space: s.Name, ID: w.ID, Contract: s.Contract.Name}
+	if all.Bundle, m.Accounts, err = readBundle(s, all.Streams); err != nil { // read last, to include revocations and keys added during the copy
+		return m, err
+	}
+	if m.InAgent, err = keysInAgent(s); err != nil {
+		return m, err
+	}
+	text, err := json.Marshal(all)
+	if err == nil && len(text) > maxContents {
+		err = fmt.Errorf("the files and durables of space %s have %d bytes, but the limit is %d", s.Name, len(text), maxContents)
+	}
+	if err != nil {
+		return m, err
+	}
+	part, err := w.Part(contentsPart)
+	if err != nil {
+		return m, err
+	}
+	_, err = part.Write(text)
+	if err := cmp.Or(err, part.Close()); err != nil {
+		return m, err
+	}
+	operator, err := s.Dir.OperatorSigner()
+	if err != nil {
+		return m, err
+	}
+	defer operator.Wipe()
+	m.Ended = s.Env.Now()
+	return m, w.Commit(m, operator)
+}
+
+func takeStreams(s *space.Space, w *backup.Writer) (Inventory, error) {
+	streams, err := ReadInventory(s)
+	if err != nil {
+		return nil, err
+	}
+	take := func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
+		part, err := w.Part(name)
+		if err != nil {
+			return err
+		}
+		*stream, err = c.Take(ctx, stream.Name, part)
+		return cmp.Or(err, part.Close())
+	}
+	err = s.WhileUnlocked(func() error { return inRounds(s, streams, snapshot.Reading(), backupRound, take) })
+	if snapshot.Gone(err) {
+		return nil, exit.Failed(err, "it was deleted meanwhile: run it again")
+	}
+	if errors.Is(err, snapshot.ErrStalled) {
+		return nil, exit.Failed(err, "run it again, or write to a local folder and copy that")
+	}
+	return streams, err
+}
+
+// readBundle reads the space's files after merging in the servers' account JWTs. It also lists the accounts for the manifest.
+func readBundle(s *space.Space, streams Inventory) (*keydir.Bundle, []backup.Account, error) {
+	own, err := s.Writer().InOrder()
+	if err != nil {
+		return nil, nil, err
+	}
+	var listed []backup.Account
+	for _, a := range own {
+		if _, _, err := takeOver(s, a); err != nil {
+			return nil, nil, err
+		}
+		listed = append(listed, backup.Account{Name: a.Name, Key: a.Public, Streams: manifestStreams(s, streams[a.Name])})
+	}
+	slices.SortFunc(listed, func(a, b backup.Account) int { return cmp.Compare(a.Name, b.Name) })
+	b, err := s.Dir.Bundle(s.Name)
+	if err != nil {
+		return nil, nil, err
+	}
+	keydir.NoteMaxPayload(b, s.Servers.MaxPayload())
+	if filepath.IsAbs(b.Info.Contract) {
+		err = addContract(s, b)
+	}
+	if s.Request.Shared {
+		keydir.StampShared(b)
+	} else if err == nil {
+		err = keydir.Stamp(s.Dir, s.Name, b)
+	}
+	return b, listed, err
+}
+
+func manifestStreams(s *space.Space, streams []snapshot.Stream) []backup.Stream {
+	out := []backup.Stream{}
+	for _, stream := range streams {
+		state := stream.Kept().State
+		if stream.State.Messages > state.Messages {
+			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the %d messages of stream %s are not in the backup: nats-server %s cannot snapshot "+
+				"a memory stream\n", stream.State.Messages, stream.Name, stream.Server)
+		}
+		out = append(out, backup.Stream{Name: stream.Name, Messages: state.Messages, Bytes: state.Bytes, FirstSeq: state.FirstSeq,
+			LastSeq: state.LastSeq, Durables: len(stream.Durables), InMemory: stream.Settings().Storage == "memory"})
+	}
+	return out
+}
+
+// addContract adds the contract as it was provisioned to the bundle, in the place where every release looks for it, and points the record at
+// that copy.
+func addContract(s *space.Space, b *keydir.Bundle) error {
+	from, to := record.Record{b.Info, s.Request.Dir, s.Name}, ownContract
+	if version, err := record.StoredVersion(from); err != nil {
+		return err
+	} else if version != "" {
+		from = record.AtVersion(from, version)
+	}
+	texts, policy := record.ContractFiles(from.Contract)
+	if len(texts) == 0 {
+		return fmt.Errorf("the contract of space %s is not at %s", s.Name, from.Contract)
+	}
+	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return strings.HasPrefix(name, ownContract+"/") })
+	for name, text := range texts {
+		b.Files[path.Join(ownContract, name)] = text
+		if policy {
+			to = path.Join(ownContract, name)
+		}
+	}
+	b.Info.Contract = "./" + to
+	return nil
+}
+
+// keysInAgent lists the keys of the operator and of the space's accounts whose seeds the directory does not have.
+func keysInAgent(s *space.Space) (found []backup.AgentKey, err error) {
+	note := func(role, public string) {
+		key, failed := keydir.AgentKey(s.Dir, public)
+		if err = errors.Join(err, failed); key != nil {
+			found = append(found, backup.AgentKey{Role: role, Key: public, Fingerprint: key.Fingerprint()})
+		}
+	}
+	own, err := s.Writer().InOrder()
+	note("the key of the operator", s.Dir.SignerKey())
+	for _, a := range own {
+		note("the key of account "+a.Name, a.Public)
+		for _, public := range sorted.Keys(a.Claims.SigningKeys) {
+			role := "a signing key of account " + a.Name
+			if scope := jwtplan.ScopeIn(a.Claims, public); scope != nil {
+				role = "the signing key of " + scope.Role
+			}
+			note(role, public)
+		}
+	}
+	return found, err
+}

@@ -1,0 +1,36 @@
+package transfer
+
+import (
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+)
+
+// SetMigrating sets the Away mark of a space, or clears it if why is "". The caller holds the directory's lock.
+func SetMigrating(env *space.Env, d *keydir.Dir, name, why string) error {
+	return space.WriterOf(env, d, name, 0).Update(env.Context, func(accounts.Record) error {
+		info, err := d.Space(name)
+		if err != nil {
+			return err
+		}
+		info.Away = why
+		_, err = d.WriteSpace(name, info)
+		return err
+	})
+}
+
+// Mark changes a space's Away mark from was to why. It fails if the space has any other mark.
+func Mark(env *space.Env, req space.Request, was, why string) error {
+	return space.Edit(env, req.Dir, retry.Limit(env.Context, req.Timeout), func(d *keydir.Dir) error {
+		info, err := d.Space(req.Name)
+		if err == nil && info.Away != was && info.Away != why {
+			err = record.Record{info, req.Dir, req.Name}.Here()
+		}
+		if err != nil {
+			return err
+		}
+		return SetMigrating(env, d, req.Name, why)
+	})
+}

@@ -1,0 +1,351 @@
+package transfer
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// claims returns the backup's accounts by id. Bundle.Check has already decoded them without error.
+func (i *importer) claims() map[string]*jwt.AccountClaims {
+	out := map[string]*jwt.AccountClaims{}
+	for id, token := range i.Bundle.Accounts {
+		out[id], _ = jwt.DecodeAccountClaims(token)
+	}
+	return out
+}
+
+// checkDirectory fails if the space's name or an account key belongs to another space. It also finds where an earlier run stopped.
+func (i *importer) checkDirectory() error {
+	i.note = &keydir.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored"), EndCredentials: i.want.EndCredentials}
+	if i.Dir == nil {
+		return nil
+	}
+	if err := keydir.CheckRestoredTwins(i.Dir, i.Name, sorted.Keys(i.Bundle.Accounts)); err != nil {
+		return err
+	}
+	if err := i.checkOwners(); err != nil {
+		return err
+	}
+	if err := i.checkSentinel(); err != nil {
+		return err
+	}
+	earlier, err := i.Dir.Restoring(i.Name)
+	if err != nil {
+		return err
+	}
+	if earlier != nil {
+		return i.resume(earlier)
+	}
+	rec, err := record.Read(i.Request.Dir, i.Name)
+	if away := rec.Here(); err == nil && away != nil && !i.want.Away {
+		return exit.Refused(errors.Unwrap(away), "finish or undo an interrupted move; if the space has moved and its new broker is lost, try the backup "+
+			"in a new directory, then delete the old copy here with cotalctl space move "+i.Name+" --drop, and restore again")
+	}
+	if err != nil || rec.Contract == "" {
+		return err
+	}
+	i.note.Before = &rec.SpaceInfo
+	return i.chooseLeader()
+}
+
+// resume continues an unfinished restore. With a different backup it starts over, unless clients may have been admitted.
+func (i *importer) resume(earlier *keydir.Restoring) error {
+	other := earlier.Backup != i.note.Backup
+	switch {
+	case earlier.Mark != i.note.Mark:
+		return record.Record{keydir.SpaceInfo{Away: earlier.Mark}, i.Request.Dir, i.Name}.Here()
+	case other && earlier.Stage == keydir.RestoreOpening:
+		return exit.Refused(fmt.Errorf("space %s was restored from backup %s, and may be in use", i.Name, earlier.Backup),
+			"run it again with that backup, to open the rest of its accounts")
+	case other:
+		earlier.Backup, earlier.Done, earlier.Stage = i.note.Backup, nil, min(earlier.Stage, keydir.RestoreStreams)
+	}
+	if earlier.EndCredentials && !i.want.EndCredentials {
+		fmt.Fprintln(i.Env.Notes, "cotalctl: note: the unfinished restore had --end-credentials, so this run ends them")
+	}
+	earlier.EndCredentials = earlier.EndCredentials || i.want.EndCredentials
+	i.note, i.again = earlier, earlier.Stage >= keydir.RestoreStreams
+	if other && earlier.Keep { // otherwise the directory's version is gone already
+		return i.chooseLeader()
+	}
+	return nil
+}
+
+// checkOwners fails if the directory has one of the backup's accounts elsewhere, or another one in its place.
+func (i *importer) checkOwners() error {
+	all, err := i.Dir.Accounts()
+	if err != nil {
+		return err
+	}
+	claims := i.claims()
+	for id, c := range claims {
+		at := slices.IndexFunc(all, func(a *keydir.Account) bool { return a.Public == c.Subject || a.Space == i.Name && a.Account == id })
+		switch {
+		case c.Subject == i.Dir.SystemAccount():
+			return exit.Refused(fmt.Errorf("account %s has the key of the system account", c.Name), "")
+		case at < 0:
+		case all[at].Public != c.Subject:
+			return exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, the backup's is %s", show.Path(i.Request.Dir), i.Name,
+				all[at].Public, c.Subject), "name another directory with --dir")
+		case all[at].Space != i.Name || all[at].Account != id:
+			return exit.Refused(fmt.Errorf("account %s is already in %s as %s", c.Subject, show.Path(i.Request.Dir), all[at].Name),
+				"name another directory with --dir")
+		}
+	}
+	return nil
+}
+
+// checkSentinel refuses a second callout for logins without a JWT, because a server has only one default_sentinel.
+func (i *importer) checkSentinel() error {
+	if callout, _ := keydir.ParseCallout("", i.Bundle.Files[keydir.CalloutFile]); callout.Sentinel == "" {
+		return nil
+	}
+	_, other, err := i.Dir.DefaultSentinel()
+	if err == nil && other != "" && other != i.Name {
+		return exit.Refused(fmt.Errorf("the callouts of the spaces %s and %s both handle logins without a JWT", other, i.Name),
+			"a broker has one default_sentinel: name another directory with --dir")
+	}
+	if other == "" {
+		fmt.Fprintf(i.Env.Notes, "cotalctl: note: the callout of space %s needs default_sentinel: afterwards, restart the servers with "+
+			"the output of cotalctl broker config\n", i.Name)
+	}
+	return err
+}
+
+// checkAccounts refuses accounts that are in use on the servers.
+func (i *importer) checkAccounts() error {
+	if i.Dir == nil || i.again {
+		return nil
+	}
+	known := false
+	for id, c := range i.claims() {
+		held, err := i.Servers.Held(c.Subject)
+		if err == nil && i.note.Before != nil {
+			err = i.checkNewest(id, c, held)
+		}
+		if err != nil {
+			return err
+		}
+		if i.note.Before == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && !keydir.IsShut(token) }) {
+			return exit.Refused(fmt.Errorf("account %s (%s) is on the servers but not in %s", c.Name, c.Subject, show.Path(i.Request.Dir)),
+				"name the directory that has it with --dir")
+		}
+		known = known || slices.ContainsFunc(held, func(token string) bool { return token != "" })
+	}
+	if !known || i.note.Before == nil {
+		return nil
+	}
+	err := i.checkUnused()
+	if errors.Is(err, errHoldsMessages) && i.restoredBefore() {
+		return exit.Refused(fmt.Errorf("space %s %w: a restore would replace its messages", i.Name, ErrRestored),
+			"to go back to the backup once more, restore into another directory")
+	}
+	return err
+}
+
+// checkNewest fails if another copy of the directory has changed an account since the version that the restore would keep.
+func (i *importer) checkNewest(id string, c *jwt.AccountClaims, held []string) (err error) {
+	a := &keydir.Account{Space: i.Name, Name: c.Name, Public: c.Subject, JWT: i.Bundle.Accounts[id]}
+	if i.note.Keep {
+		if a, err = i.Dir.Account(i.Name, id); err != nil {
+			return err
+		}
+	}
+	news := slices.DeleteFunc(slices.Clone(held), keydir.IsShut)
+	if own, err := i.Dir.Account(i.Name, id); err == nil {
+		news = slices.DeleteFunc(news, func(token string) bool { return i.Dir.CheckCurrent(own, []string{token}) == nil })
+	}
+	return i.Dir.CheckCurrent(a, news)
+}
+
+// ErrRestored is returned for a backup that has already been restored here.
+var ErrRestored = errors.New("was restored from this backup before")
+
+// restoredBefore reports whether this backup was restored here and the servers still have its messages. The store may have been lost since.
+func (i *importer) restoredBefore() bool {
+	if id, err := i.Dir.RestoredFrom(i.Name); err != nil || id != i.note.Backup {
+		return false
+	}
+	return eachAccount(i.Space, snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+		for _, want := range i.Streams[a.Name] {
+			if want.Settings().Storage == "memory" {
+				continue
+			}
+			if got, err := c.Info(i.Env.Context, want.Name); err != nil || got.State.LastSeq < want.State.LastSeq {
+				return cmp.Or(err, errHoldsMessages)
+			}
+		}
+		return nil
+	}) == nil
+}
+
+// checkServers fails if the servers cannot read the snapshots, are too few, or lack room.
+func (i *importer) checkServers() error {
+	if i.Dir == nil {
+		return nil
+	}
+	found, err := i.askServers("their free storage", nil)
+	if err != nil {
+		return err
+	}
+	streams := slices.Concat(slices.Collect(maps.Values(i.Streams))...)
+	slices.SortFunc(streams, func(a, b snapshot.Stream) int {
+		return cmp.Or(cmp.Compare(need(b), need(a)), cmp.Compare(a.Name, b.Name))
+	})
+	free := map[string][]int64{} // free bytes of each server, by storage type
+	for _, answer := range found.Varz.Answers {
+		for _, stream := range streams {
+			if err := stream.ReadBy(answer.Server.Version); err != nil {
+				return exit.Refused(err, "upgrade the servers")
+			}
+		}
+		if answer.Data != nil && answer.Data.JetStream != nil {
+			js := answer.Data.JetStream
+			if answer.Server.Cluster == "" {
+				if err := i.checkLimits(js); err != nil {
+					return err
+				}
+			}
+			free["file"] = append(free["file"], space.Room(js.MaxStore, js.Store, js.ReservedStore))
+			free["memory"] = append(free["memory"], space.Room(js.MaxMemory, js.Memory, js.ReservedMemory))
+		}
+	}
+	if err := i.checkClients(found, streams); err != nil {
+		return err
+	}
+	if i.again { // some streams already use their room; the server rejects one that does not fit
+		return nil
+	}
+	return cmp.Or(place(streams, free, i.note.Before == nil), checkFit(streams, space.CapacitiesOf(found)))
+}
+
+// checkPushes fails if the servers could not get the accounts.
+func (i *importer) checkPushes() error {
+	if i.Dir == nil {
+		return nil
+	}
+	if err := cmp.Or(i.Dir.SignerReady(), i.Bundle.SignersReady()); err != nil || !i.Servers.External() {
+		return err
+	}
+	v := &i.Servers
+	if _, err := v.Held(i.Dir.SystemAccount()); err != nil {
+		return err
+	}
+	if v.Home.TakesNoPush() {
+		return exit.Refused(errors.New("no server has a resolver of type full, so the space could not be shut and opened"),
+			"run the servers with the resolver of cotalctl broker config")
+	}
+	claims := i.claims()
+	for _, id := range sorted.Keys(claims) {
+		if size := len(i.Bundle.Accounts[id]); size > v.MaxPayload() {
+			return exit.Refused(fmt.Errorf("account %s has %d bytes, but the servers take only %d", claims[id].Name, size, v.MaxPayload()),
+				"raise max_payload")
+		}
+		if err := v.Home.CheckTrusts(claims[id].Subject, i.Dir.SignerKey()); err != nil {
+			return v.WithRemedy(err)
+		}
+	}
+	return nil
+}
+
+// checkFit fails if the servers would refuse the settings of a stream or of one of its durables.
+func checkFit(streams []snapshot.Stream, servers []provision.Capacity) error {
+	for _, s := range streams {
+		configs := map[string]json.RawMessage{"stream " + s.Name: s.Config}
+		for _, d := range s.Durables {
+			configs["consumer "+s.Name+"/"+d.Name] = d.Config
+		}
+		for _, name := range sorted.Keys(configs) {
+			config, err := resources.Decode(configs[name])
+			if err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			hint := "configure the servers like those that the space comes from"
+			if config["placement"] != nil {
+				hint += ", or let them place the streams with --no-placement"
+			}
+			if why := provision.WhyUnfit(config, servers); why != "" {
+				return exit.Refused(fmt.Errorf("%s: %s", name, why), hint)
+			}
+		}
+	}
+	return nil
+}
+
+func need(s snapshot.Stream) int64 {
+	return max(int64(min(s.State.Bytes, math.MaxInt64)), s.Settings().MaxBytes)
+}
+
+// place checks that the streams fit, assigning each replica to the server with the most room.
+func place(streams []snapshot.Stream, free map[string][]int64, reserve bool) error {
+	for _, stream := range streams {
+		set, bytes := stream.Settings(), need(stream)
+		if !reserve { // the space's empty streams may already reserve max_bytes
+			bytes = int64(stream.State.Bytes)
+		}
+		servers := free[set.Storage]
+		if set.Replicas > len(servers) {
+			return exit.Refused(fmt.Errorf("stream %s has %d replicas, but the broker has only %d servers with JetStream", stream.Name, set.Replicas, len(servers)),
+				"name another number with --replicas")
+		}
+		slices.SortFunc(servers, func(a, b int64) int { return cmp.Compare(b, a) })
+		for n := range servers[:set.Replicas] {
+			if servers[n] < bytes {
+				return exit.Refused(fmt.Errorf("the servers have no room for stream %s: %s storage has %d bytes left after the larger streams, and it needs %d",
+					stream.Name, set.Storage, max(0, servers[n]), bytes), "raise max_"+set.Storage+"_store, or free some storage")
+			}
+			servers[n] -= bytes
+		}
+	}
+	return nil
+}
+
+func (i *importer) plan() *provision.Plan {
+	var actions []provision.Action
+	for _, a := range i.backup.Manifest.Accounts {
+		action := provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Create}
+		if i.note.Before != nil {
+			action.Action = provision.Update
+		}
+		actions = append(actions, action)
+	}
+	for _, account := range sorted.Keys(i.Streams) {
+		for n, stream := range i.Streams[account] {
+			actions = append(actions, streamAction(account, stream))
+			if slices.Contains(i.note.Done, streamPart(account, n)) {
+				actions[len(actions)-1].Action = provision.None
+			}
+		}
+	}
+	return space.NewPlan(i.Name, actions...)
+}
+
+func streamAction(account string, s snapshot.Stream) provision.Action {
+	a := provision.Action{Kind: provision.KindStream, Name: s.Name, Account: account, Action: provision.Create,
+		Diff: []string{fmt.Sprintf("messages: %d, durables: %d", s.State.Messages, len(s.Durables))}}
+	if s.Bare {
+		a.Diff[0] = fmt.Sprintf("messages: none (they were in memory), durables: %d", len(s.Durables))
+	}
+	if bucket, is := strings.CutPrefix(s.Name, "KV_"); is {
+		a.Kind, a.Name = provision.KindKV, bucket
+	}
+	return a
+}

@@ -1,0 +1,82 @@
+package transfer
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// refill restores the streams that the servers have lost since an earlier run has proved them.
+func (i *importer) refill() error {
+	lost, err := i.lostParts()
+	if err != nil || len(lost) == 0 {
+		return err
+	}
+	if err := Block(i.Space); err != nil {
+		return err
+	}
+	if lost, err = i.lostParts(); err != nil { // a client may have made one meanwhile
+		return err
+	}
+	fmt.Fprintf(i.Env.Notes, "cotalctl: warning: the servers have lost %s since the last run; what clients have added there is not restored\n",
+		textfmt.Count(len(lost), "stream"))
+	i.note.Done = nil
+	for _, account := range sorted.Keys(i.Streams) {
+		for n := range i.Streams[account] {
+			if part := streamPart(account, n); !slices.Contains(lost, part) {
+				i.note.Done = append(i.note.Done, part)
+			}
+		}
+	}
+	if err := i.reach(keydir.RestoreProven); err != nil {
+		return err
+	}
+	if err := deleteStreams(i.Space, true, func(account, name string) bool { return slices.Contains(lost, i.partOf(account, name)) }); err != nil {
+		return err
+	}
+	return i.WhileUnlocked(i.fill)
+}
+
+// lostParts returns those whose stream must be restored again.
+func (i *importer) lostParts() (lost []string, err error) {
+	err = eachAccount(i.Space, snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+		names, err := c.Names(i.Env.Context)
+		for n := 0; err == nil && n < len(i.Streams[a.Name]); n++ {
+			want := i.Streams[a.Name][n]
+			gone := !slices.Contains(names, want.Name)
+			if !gone {
+				gone, err = i.isLost(c, want, streamPart(a.Name, n))
+			}
+			if gone {
+				lost = append(lost, streamPart(a.Name, n))
+			}
+		}
+		return err
+	})
+	return lost, err
+}
+
+// isLost judges a stream that the servers list. One that may hold a client's message is never lost, since refill would delete it.
+func (i *importer) isLost(c *snapshot.Client, want snapshot.Stream, part string) (bool, error) {
+	unfinished := !slices.Contains(i.note.Done, part) // by a killed refill
+	got, err := c.Info(i.Env.Context, want.Name)
+	last := want.Kept().State.LastSeq
+	switch {
+	case unfinished && snapshot.Gone(err):
+		return true, nil
+	case err != nil:
+		return false, err
+	case unfinished:
+		return got.State.LastSeq <= last, nil
+	case got.State.LastSeq >= last:
+		return false, nil
+	case got.State.Messages == 0 || i.note.Stage < keydir.RestoreOpening:
+		return true, nil
+	}
+	fmt.Fprintf(i.Env.Notes, "cotalctl: warning: stream %s lacks the restored messages, and stays so because clients have stored others in it\n", want.Name)
+	return false, nil
+}

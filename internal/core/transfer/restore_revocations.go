@@ -1,0 +1,111 @@
+package transfer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// noteLockouts prints the steps that are left to the operator, because the plane cannot repeat an operation as it was.
+func (i *importer) noteLockouts() error {
+	all, err := keydir.Lockouts(i.Request.Dir, i.Name)
+	var steps []string
+	for _, l := range keydir.LockoutsSince(all, keydir.ByPlane, i.backup.Manifest.Began) {
+		if l.Step != "" {
+			steps = append(steps, l.Step)
+		}
+	}
+	for _, step := range sorted.Set(steps) {
+		fmt.Fprintf(i.Env.Notes, "cotalctl: warning: %s\n", textfmt.Printable(step))
+	}
+	return err
+}
+
+// repeatLockouts revokes the logins again that were revoked after the backup. A plane does the rest of its operations at its next start.
+func (i *importer) repeatLockouts() error {
+	began := i.backup.Manifest.Began
+	all, err := keydir.Lockouts(i.Dir.Path(), i.Name)
+	if err != nil {
+		return err
+	}
+	entries := slice.Group(keydir.LockoutsSince(all, keydir.RevokedEntry, began), func(l keydir.Lockout) string { return l.Account })
+	for _, account := range sorted.Keys(entries) {
+		if err := i.revokeEntries(account, entries[account]); err != nil {
+			return err
+		}
+	}
+	n := len(keydir.LockoutsSince(all, keydir.ByPlane, began))
+	if n == 0 {
+		return nil
+	}
+	fmt.Fprintf(i.Env.Notes, "cotalctl: note: the plane repeats %s from after the backup when it starts\n", textfmt.Count(n, "revocation"))
+	return keydir.AddLockout(i.Dir.Path(), i.Name, keydir.Lockout{At: began, Kind: keydir.Restored})
+}
+
+func (i *importer) revokeEntries(account string, entries []keydir.Lockout) error {
+	a, err := i.Dir.Account(i.Name, account)
+	if err != nil {
+		return err
+	}
+	c, err := streamsOf(i.Space, a, snapshot.Editing(), nil)
+	if err != nil {
+		return err
+	}
+	defer c.Conn.Close()
+	for _, l := range entries {
+		if !slices.ContainsFunc(i.Streams[a.Name], func(s snapshot.Stream) bool { return s.Name == "KV_"+l.Bucket }) {
+			continue
+		}
+		changed, err := c.SetField(i.Env.Context, l.Bucket, l.Key, "state", cmp.Or(l.State, "revoked"), !l.Ledgered)
+		if err != nil {
+			return fmt.Errorf("revoke the entry %s of %s again: %w", l.Key, l.Bucket, err)
+		}
+		if changed && !l.Ledgered {
+			fmt.Fprintf(i.Env.Notes, "cotalctl: note: the entry %s of %s is revoked again, as it was after the backup\n", l.Key, l.Bucket)
+		}
+	}
+	return nil
+}
+
+// settleCredentials ends all credentials if the request says so, and otherwise records the gap since the backup. The directory that has
+// made the backup has no gap, unless the space has a plane: the plane's ledger is in the restored streams.
+func (i *importer) settleCredentials() error {
+	if !i.note.EndCredentials {
+		if i.note.Keep && !i.note.Partial && !i.Info.Plane {
+			return nil
+		}
+		return i.BeginGap(i.backup.Manifest.Began)
+	}
+	now := i.Env.Now()
+	specs := slice.Map(i.Topology.Accounts, func(name string) keydir.AccountSpec {
+		return keydir.AccountSpec{Space: i.Name, Account: keydir.AccountID(i.Topology.Accounts, name), Now: now, Keep: true,
+			Claims: func(c *jwt.AccountClaims) { c.RevokeAt(jwt.All, now) }}
+	})
+	if err := (&space.AccountUpdate{Space: i.Space}).Ensure(specs...); err != nil {
+		return err
+	}
+	issued, err := i.Dir.Issued(i.Name, now)
+	if err != nil {
+		return err
+	}
+	for _, name := range minted.HolderNames(issued) {
+		fmt.Fprintf(i.Env.Notes, "cotalctl: note: %s needs a new credential\n", name)
+	}
+	if len(i.Contract.Users) > 0 {
+		fmt.Fprintln(i.Env.Notes, "cotalctl: note: a listed user gets one from cotalctl apply --renew NAME, and all of a profile with --renew PROFILE --force")
+	}
+	if i.Info.Callout && !i.Info.Plane {
+		fmt.Fprintln(i.Env.Notes, "cotalctl: note: the callout admits nobody until you run cotalctl callout provision, and restart it")
+	}
+	return i.EndGap(true)
+}

@@ -1,0 +1,145 @@
+package transfer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+// This file keeps a restore off servers on which the space is alive.
+
+var errHoldsMessages = errors.New("a restore would replace them")
+
+func refuseMessages(stream string, count uint64) error {
+	return exit.Refused(fmt.Errorf("stream %s holds %d messages: %w", stream, count, errHoldsMessages),
+		"restore into a broker whose store does not have the space, and do not provision it first")
+}
+
+// checkEmpty asks each account itself.
+func (i *importer) checkEmpty() error {
+	return eachAccount(i.Space, snapshot.Reading(), nil, func(_ *keydir.Account, c *snapshot.Client) error {
+		names, err := c.Names(i.Env.Context)
+		for _, name := range names {
+			stream, err := c.Info(i.Env.Context, name)
+			if err != nil {
+				return err
+			}
+			if n := stream.State.Messages; n > 0 {
+				return refuseMessages(name, n)
+			}
+		}
+		return err
+	})
+}
+
+// checkUnused is the plan's check of servers that know the space's accounts.
+func (i *importer) checkUnused() error {
+	locked, err := i.isLockedOut()
+	if err != nil {
+		return err
+	}
+	doubtful := i.want.Remembered && i.isCopy()
+	if !locked {
+		if err := i.checkEmpty(); err != nil || !doubtful {
+			return err
+		}
+	}
+	found, err := i.gatherAccounts()
+	if err != nil {
+		return err
+	}
+	streams := streamsIn(found)
+	for _, s := range streams {
+		if s.Messages > 0 {
+			return refuseMessages(s.Name, s.Messages)
+		}
+	}
+	outlived := slices.ContainsFunc(found.Varz.Answers, func(a doctor.Answer[doctor.Varz]) bool {
+		return a.Data != nil && a.Data.Start.Before(i.backup.Manifest.Began)
+	})
+	if doubtful && (outlived || len(streams) > 0) {
+		return exit.Refused(fmt.Errorf("%s may be a copy, and the servers that it remembers do not seem to have lost space %s, which would be shut there",
+			show.Path(i.Request.Dir), i.Name), "for a drill, name other servers with --server; to restore there, add --server "+show.Arg(connect.Redacted(i.Request.Server)))
+	}
+	return nil
+}
+
+// isCopy reports whether the directory has the space, but may not be the one that has made the backup.
+func (i *importer) isCopy() bool { return i.note.Before != nil && (i.note.Partial || !i.note.Keep) }
+
+// isLockedOut reports whether a server lacks a signing key of the directory. With an empty disk it starts on the accounts of its
+// configuration, which may be from before a rotation.
+func (i *importer) isLockedOut() (bool, error) {
+	own, err := i.Writer().InOrder()
+	for _, a := range own {
+		held, err := i.Servers.Held(a.Public)
+		if err != nil {
+			return false, err
+		}
+		if slices.ContainsFunc(held, func(token string) bool { return !keydir.SignedBy(token, a.Signing) }) {
+			return i.Servers.External(), nil
+		}
+	}
+	return false, err
+}
+
+// gatherAccounts asks the system account. What it misses, [importer.clear] finds once the accounts are shut.
+func (i *importer) gatherAccounts() (*doctor.Snapshot, error) {
+	var accounts []doctor.Account
+	for _, c := range sorted.Values(i.claims()) {
+		accounts = append(accounts, doctor.Account{Name: c.Name, Key: c.Subject})
+	}
+	return i.askServers("the streams of space "+i.Name, accounts)
+}
+
+func (i *importer) askServers(about string, accounts []doctor.Account) (found *doctor.Snapshot, err error) {
+	options := doctor.Options{Timeout: i.Request.Timeout, Now: i.Env.Now, Servers: max(1, len(ServerNames(i.Space))), Accounts: accounts}
+	err = i.Servers.AsDoctor(func(nc *nats.Conn) (err error) {
+		found, err = space.Gather(i.Env.Context, nc, options)
+		return err
+	})
+	if err != nil {
+		return nil, connect.Explained("ask the servers for "+about, err)
+	}
+	return found, nil
+}
+
+func streamsIn(found *doctor.Snapshot) (all []doctor.Stream) {
+	for _, account := range found.Accounts {
+		for _, answer := range account.Streams.Answers {
+			all = append(all, cmp.Or(answer.Data, &doctor.Jsz{}).Streams...)
+		}
+	}
+	return all
+}
+
+// checkOthers refuses to shut the space on servers that a copy of the directory only remembers. In a drill, those are production.
+func (i *importer) checkOthers() error {
+	links := i.Servers.Set.Links()
+	if !i.isCopy() || len(links) < 2 {
+		return nil
+	}
+	named := slice.Map(strings.Split(i.Request.Server, ","), servermemory.Address)
+	for _, l := range links[1:] {
+		if address := servermemory.Address(l.URL); !slices.Contains(named, address) {
+			return exit.Refused(fmt.Errorf("%s remembers the server at %s, which runs, and would shut space %s too", show.Path(i.Request.Dir), address, i.Name),
+				"to leave it alone, as in a drill, run cotalctl broker forget "+address+" --dir "+show.Arg(i.Request.Dir)+"; if it is a leaf node, add it to --server")
+		}
+	}
+	return nil
+}

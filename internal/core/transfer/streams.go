@@ -1,0 +1,208 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
+)
+
+const (
+	contentsPart = "space.json"
+	maxContents  = 512 << 20 // bytes; an agent takes about 2,000
+
+	// streamsAtOnce is how many streams are copied concurrently. It bounds memory use, since a server sends up to 8 MiB of each ahead.
+	streamsAtOnce = 4
+
+	// ownContract is the folder next to a restored space's record that contains its contract, unless the contract is embedded.
+	ownContract = "contract"
+)
+
+// Inventory is the streams of a space with their durables, by the name of the account.
+type Inventory map[string][]snapshot.Stream
+
+// In fails unless got has every stream, message and durable of i, except those that have expired since.
+func (i Inventory) In(got Inventory) error {
+	for _, account := range sorted.Keys(i) {
+		for _, want := range i[account] {
+			at := slices.IndexFunc(got[account], func(s snapshot.Stream) bool { return s.Name == want.Name })
+			if at < 0 {
+				return fmt.Errorf("account %s: stream %s is missing", account, want.Name)
+			}
+			if err := want.In(got[account][at]); err != nil {
+				return fmt.Errorf("account %s: %w", account, err)
+			}
+		}
+	}
+	return nil
+}
+
+// ReadInventory reads the state of every stream and durable. It also works after [Block].
+func ReadInventory(s *space.Space) (Inventory, error) {
+	out := Inventory{}
+	return out, eachAccount(s, snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+		names, err := c.Names(s.Env.Context)
+		if err != nil {
+			return err
+		}
+		streams := make([]snapshot.Stream, len(names))
+		out[a.Name] = streams
+		return atOnce(s, len(names), func(ctx context.Context, i int) (err error) {
+			streams[i], err = c.Inspect(ctx, names[i])
+			return err
+		})
+	})
+}
+
+// eachAccount calls do for each account that has JetStream, in turn. The connection may publish to the given subjects, and its credential
+// lasts long enough to transfer streams.
+func eachAccount(s *space.Space, subjects []string, streams Inventory, do func(*keydir.Account, *snapshot.Client) error) error {
+	own, err := s.Writer().InOrder()
+	if err != nil {
+		return err
+	}
+	for _, a := range own {
+		if !a.Claims.Limits.IsJSEnabled() || s.Info.Callout && a.Account == keydir.CalloutAccount {
+			continue
+		}
+		c, err := streamsOf(s, a, subjects, streams[a.Name])
+		if err == nil {
+			err = do(a, c)
+			c.Conn.Close()
+		}
+		if err != nil {
+			return fmt.Errorf("account %s: %w", a.Name, err)
+		}
+	}
+	return nil
+}
+
+func atOnce(s *space.Space, n int, do func(ctx context.Context, i int) error) error {
+	group, ctx := errgroup.WithContext(s.Env.Context)
+	group.SetLimit(streamsAtOnce)
+	for i := range n {
+		group.Go(func() error {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			return do(ctx, i)
+		})
+	}
+	return group.Wait()
+}
+
+// inRounds calls do for every stream, in ascending order of round. Streams of the same round and account run concurrently.
+func inRounds(s *space.Space, streams Inventory, subjects []string, round func(snapshot.Stream) int,
+	do func(ctx context.Context, c *snapshot.Client, part string, stream *snapshot.Stream) error,
+) error {
+	rounds := map[int]bool{}
+	for _, stream := range slices.Concat(slices.Collect(maps.Values(streams))...) {
+		rounds[round(stream)] = true
+	}
+	for _, now := range slices.Sorted(maps.Keys(rounds)) {
+		err := eachAccount(s, subjects, streams, func(a *keydir.Account, c *snapshot.Client) error {
+			own := streams[a.Name]
+			return atOnce(s, len(own), func(ctx context.Context, i int) error {
+				if round(own[i]) != now {
+					return nil
+				}
+				return do(ctx, c, streamPart(a.Name, i), &own[i])
+			})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// A credential for copying streams is valid for streamsTime, and slowLink times the transfer time that the server alone would need. That
+// allows for a store that takes 20 kB a second. The credential's key exists only in memory.
+const (
+	streamsTime = 10 * time.Minute
+	slowLink    = 50
+)
+
+// streamsOf connects to an account's JetStream, whether the account is open or shut. The credential may publish only to subjects. The
+// caller closes the connection.
+func streamsOf(s *space.Space, a *keydir.Account, subjects []string, streams []snapshot.Stream) (*snapshot.Client, error) {
+	var work time.Duration
+	for _, stream := range streams {
+		work += stream.Work()
+	}
+	held, err := s.Servers.Held(a.Public)
+	if err != nil {
+		return nil, err
+	}
+	user, err := nkeys.CreatePairWithRand(nkeys.PrefixByteUser, s.Env.Rand)
+	if err != nil {
+		return nil, err
+	}
+	defer user.Wipe()
+	public, _ := user.PublicKey()
+	now, c := s.Env.Now(), jwt.NewUserClaims(public)
+	c.Name, c.Expires = space.ClientName, now.Add(streamsTime+slowLink*work).Unix()
+	c.Sub.Allow.Add(connect.OwnInbox(public)+".>", snapshot.Delivery)
+	client := &snapshot.Client{Timeout: retry.Limit(s.Env.Context, s.Request.Timeout)}
+	var key nkeys.KeyPair
+	if slices.ContainsFunc(held, keydir.IsShut) {
+		client.Prefix = passagePrefix
+		key, err = visit(s, a, held, streams, subjects, time.Unix(c.Expires, 0))
+	} else {
+		c.IssuerAccount, now = a.Public, time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0)
+		key, _, err = s.Dir.SigningKey(s.Name, a.Account)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer key.Wipe()
+	for _, subject := range subjects {
+		if subject != snapshot.Chunks {
+			subject = client.Prefix + subject
+		}
+		c.Pub.Allow.Add(subject)
+	}
+	token, err := keydir.SignUser(c, key, now)
+	if err != nil {
+		return nil, err
+	}
+	client.Conn, err = s.Servers.Dial(len(token), nats.UserJWT(func() (string, error) { return token, nil }, user.Sign),
+		nats.CustomInboxPrefix(connect.OwnInbox(public)))
+	return client, err
+}
+
+// visit pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
+// If subjects has [snapshot.Chunks], a gets room for the streams. If it has [snapshot.Entries], a also exports its key-value subjects.
+func visit(s *space.Space, a *keydir.Account, held []string, streams []snapshot.Stream, subjects []string, until time.Time) (nkeys.KeyPair, error) {
+	p := passage
+	if slices.Contains(subjects, snapshot.Entries) {
+		p.Services = append(slices.Clip(p.Services), snapshot.Entries)
+		if err := pushBlocked(s, a.JWT, held, p, nil); err != nil {
+			return nil, err
+		}
+	}
+	key, err := s.Writer().Visit(s.Env.Context, a, p, passagePrefix, until, s.Env.Rand)
+	if err != nil || !slices.Contains(subjects, snapshot.Chunks) {
+		return key, s.Servers.WithRemedy(err)
+	}
+	p.Disk, p.Memory = roomFor(s, a, streams, contract.LimitDisk), roomFor(s, a, streams, contract.LimitMemory)
+	if err := pushBlocked(s, a.JWT, held, p, key); err != nil {
+		key.Wipe()
+		return nil, err
+	}
+	return key, nil
+}
