@@ -50,15 +50,14 @@ type AccountSpec struct {
 	Keep     bool
 	Rotation *Rotation // the result of [Dir.BeginRotation]; adds the new signing key next to the old one
 	DropOld  bool      // removes the rotation's old key
-	// Held are the servers' JWTs of the account, with "" for a server that has none. Other writers' changes in them are merged into the
-	// next JWT.
+	// Held contains the servers' JWTs of the account, with "" for a server that has none. The next JWT keeps other writers' changes in them.
 	Held []string
 	// Untrust lists public signing keys to remove, no matter who added them. They stay removed if another writer pushes them again. The
 	// directory's own signing key is refused.
 	Untrust []string
 	Reclaim bool // overwrite the scopes of the directory's signing keys, even if another writer changed them
-	Revise  bool // raise the revision even if no claim changes, because the directory has other news that copies of it lack
-	Adopt   bool // go on although the servers have a revision of another copy
+	Revise  bool // raise the revision even if no claim changes, because the directory has other changes that its copies lack
+	Adopt   bool // continue even if the servers have a revision that another copy of the directory wrote
 	MaxJWT  int  // largest JWT that the servers accept, in bytes; 0: unknown
 }
 
@@ -109,7 +108,7 @@ func accountRel(space, account string) string {
 	return filepath.Join("spaces", space, file)
 }
 
-// Account reads an account of a space; an absent one is ErrNotFound.
+// Account reads an account of a space. It returns ErrNotFound if the account does not exist.
 func (d *Dir) Account(space, account string) (*Account, error) {
 	if err := checkAccount(space, account); err != nil {
 		return nil, err
@@ -129,10 +128,10 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 		return nil, fmt.Errorf("%s: %w", d.join(accountRel(space, account)), err)
 	}
 	a := &Account{Space: space, Account: account, Name: c.Name, Public: c.Subject, JWT: token, Claims: c}
-	if err := d.readMerged(a); err != nil { // read after the JWT, because it is written before the JWT
+	if err := d.readMerged(a); err != nil { // read the state after the JWT, because writers store the state first
 		return nil, err
 	}
-	if _, err := d.readNote(coveredRel(space, account), &a.covered); err != nil {
+	if _, err := d.readJSON(coveredRel(space, account), &a.covered); err != nil {
 		return nil, err
 	}
 	if a.callout, err = d.Callout(space); err != nil {
@@ -156,12 +155,12 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 // plainSigners returns the directory's unscoped signing keys, sorted.
 func (a *Account) plainSigners() []string {
 	return slices.DeleteFunc(plainSigners(a.Claims), func(k string) bool {
-		return a.ofOthers(position{claim: signingKeys, name: k}) || slices.Contains(a.callout.Keys(), k)
+		return a.addedByOthers(position{claim: signingKeys, name: k}) || slices.Contains(a.callout.Keys(), k)
 	})
 }
 
-// ofOthers reports whether the claim at p was added by another program that pushes this account, such as nsc.
-func (a *Account) ofOthers(p position) bool {
+// addedByOthers reports whether the claim at p was added by another program that pushes this account, such as nsc.
+func (a *Account) addedByOthers(p position) bool {
 	_, found := slices.BinarySearch(a.state.Others, p.String())
 	return found
 }

@@ -13,9 +13,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// compose builds the directory's own claims from the spec and its earlier signing keys and revocations. It reuses unchanged activation
-// tokens from had.
-func (s AccountSpec) compose(old *Account, keys accountKeys, had jwt.Imports) (*jwt.AccountClaims, error) {
+// compose builds the directory's claims from the spec and from old's own signing keys and revocations. It reuses unchanged activation tokens.
+func (s AccountSpec) compose(old *Account, keys accountKeys, oldImports jwt.Imports) (*jwt.AccountClaims, error) {
 	c := jwt.NewAccountClaims(keys.Identity)
 	if old != nil {
 		c.SigningKeys, c.Revocations = old.ownKeys(), old.ownRevocations()
@@ -33,8 +32,8 @@ func (s AccountSpec) compose(old *Account, keys accountKeys, had jwt.Imports) (*
 	if s.Claims != nil {
 		s.Claims(c)
 	}
-	keepTokens(c.Imports, had)
-	if err := errors.Join(validClaims(c), s.untrusted(c)); err != nil {
+	keepTokens(c.Imports, oldImports)
+	if err := errors.Join(validClaims(c), s.checkStillUntrusted(c)); err != nil {
 		return nil, err
 	}
 	if c.Subject != keys.Identity || !c.SigningKeys.Contains(keys.Signing) {
@@ -52,11 +51,11 @@ func validClaims(c *jwt.AccountClaims) error {
 	return nil
 }
 
-// ownKeys returns the signing keys that this directory added to the account, without those that other programs added.
+// ownKeys returns the signing keys that this directory added to the account, and no keys that other programs added.
 func (a *Account) ownKeys() jwt.SigningKeys {
 	out := jwt.SigningKeys{}
 	for key, scope := range a.Claims.SigningKeys {
-		if !a.ofOthers(position{claim: signingKeys, name: key}) {
+		if !a.addedByOthers(position{claim: signingKeys, name: key}) {
 			out[key] = scope
 		}
 	}
@@ -66,7 +65,7 @@ func (a *Account) ownKeys() jwt.SigningKeys {
 // ownRevocations returns the revocations that the directory made.
 func (a *Account) ownRevocations() jwt.RevocationList {
 	out := maps.Clone(a.Claims.Revocations)
-	maps.DeleteFunc(out, func(user string, _ int64) bool { return a.ofOthers(position{claim: revocations, name: user}) })
+	maps.DeleteFunc(out, func(user string, _ int64) bool { return a.addedByOthers(position{claim: revocations, name: user}) })
 	return out
 }
 
@@ -85,8 +84,8 @@ func (e entries) typed() (*jwt.AccountClaims, error) {
 	return c, nil
 }
 
-// unsigned returns a JWT without its signature. The jwt library encodes it, unless the library would drop or alter a claim that another
-// program added, such as one that it does not know.
+// unsigned returns a JWT without its signature. The jwt library encodes the claims, unless it would drop or alter a claim that another program
+// added, such as a claim that the library does not know.
 func (e entries) unsigned(issuer string, now time.Time) (string, error) {
 	c, err := e.typed()
 	if err != nil {

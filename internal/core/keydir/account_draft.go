@@ -38,22 +38,22 @@ type accountDraft struct {
 
 // draft merges the spec into the newest JWT of an account.
 func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
-	stale := d.CheckCurrent(old, s.Held)
-	if stale != nil && !s.Adopt {
-		return nil, stale
+	superseded := d.CheckCurrent(old, s.Held)
+	if superseded != nil && !s.Adopt {
+		return nil, superseded
 	}
-	news, err := d.news(s, old)
+	unmerged, err := d.unmergedJWTs(s, old)
 	if err != nil {
 		return nil, err
 	}
-	base := append([]*Account{old}, news...)[len(news)] // the newest
-	m, err := s.threeWay(old, news, base)
+	base := append([]*Account{old}, unmerged...)[len(unmerged)] // the newest
+	m, err := s.threeWay(old, unmerged, base)
 	if err != nil {
 		return nil, err
 	}
 	out := m.merge()
-	revise := s.Revise || stale != nil || len(out.diff) > 0 && m.changesOwn()
-	next := &accountDraft{state: old.follow(news)}
+	revise := s.Revise || superseded != nil || len(out.diff) > 0 && m.changesOwn()
+	next := &accountDraft{state: old.nextState(unmerged)}
 	if revise || len(out.diff) > 0 { // drop needless revocations only along with another change
 		if next.expired, err = d.expiredUsers(s.Space, s.Now, revise); err != nil {
 			return nil, err
@@ -61,14 +61,14 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 		if m.drop(next.expired) {
 			out = m.merge()
 		}
-		next.covered = out.dropCovered(m.inForce, len(base.JWT), s.Now)
+		next.covered = out.dropCovered(m.enforced, len(base.JWT), s.Now)
 	}
 	out.conflicts = slices.DeleteFunc(out.conflicts, func(c Conflict) bool { return s.Reclaim && strings.HasPrefix(c.Path, signingKeys+".") })
 	if len(out.conflicts) > 0 {
 		return nil, &ConflictError{Account: old.Name, Conflicts: out.conflicts}
 	}
-	next.AccountPlan = AccountPlan{Change: Update, Diff: out.diff, Kept: kept(out.others)}
-	next.state.Others, next.state.Removed = out.others, m.takenOut()
+	next.AccountPlan = AccountPlan{Change: Update, Diff: out.diff, Kept: keptLines(out.others)}
+	next.state.Others, next.state.Removed = out.others, m.removedPositions()
 	revision := revisionOf(old.JWT)
 	if revise {
 		had := append(slices.Clone(old.state.Revisions), revision)
@@ -83,16 +83,16 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	}
 	next.text, err = out.entries.revised(revision).unsigned(d.SignerKey(), later(s.Now, max(old.Claims.IssuedAt, base.Claims.IssuedAt)))
 	if err != nil {
-		return nil, withOthers(err, next.Kept)
+		return nil, withOthersHint(err, next.Kept)
 	}
 	return next, s.fits(next.text, len(base.Claims.Revocations))
 }
 
 // threeWay collects the inputs of the merge.
-func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (threeWay, error) {
+func (s AccountSpec) threeWay(old *Account, unmerged []*Account, base *Account) (threeWay, error) {
 	m := threeWay{removed: old.state.Removed}
-	earlier := slices.ContainsFunc(news, func(n *Account) bool { return revisionOf(n.JWT) != revisionOf(old.JWT) })
-	if slices.Contains(s.Held, old.JWT) && !earlier { // a server has the removals, so others may add those claims again, but never a signing key
+	otherRevision := slices.ContainsFunc(unmerged, func(n *Account) bool { return revisionOf(n.JWT) != revisionOf(old.JWT) })
+	if slices.Contains(s.Held, old.JWT) && !otherRevision { // a server has our removals, so others may add those claims again, except signing keys
 		m.removed = slices.DeleteFunc(slices.Clone(old.state.Removed), func(path string) bool { return !strings.HasPrefix(path, signingKeys+".") })
 	}
 	m.removed = s.withUntrusted(m.removed)
@@ -101,13 +101,13 @@ func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (thr
 		return m, err
 	}
 	last, lastErr := tokenEntries(old.JWT)
-	inForce, inForceErr := tokenEntries(base.JWT)
+	enforced, enforcedErr := tokenEntries(base.JWT)
 	next, nextErr := claimsEntries(c)
 	defaults, defaultsErr := defaultEntries(old.Public)
-	if err := errors.Join(lastErr, inForceErr, nextErr, defaultsErr); err != nil {
+	if err := errors.Join(lastErr, enforcedErr, nextErr, defaultsErr); err != nil {
 		return m, fmt.Errorf("account %s: %w", old.Name, err)
 	}
-	held, err := old.withNews(last, news, defaults, s.Now)
+	onServers, err := old.withUnmerged(last, unmerged, defaults, s.Now)
 	if err != nil {
 		return m, fmt.Errorf("account %s: %w", old.Name, err)
 	}
@@ -115,12 +115,13 @@ func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (thr
 	for _, path := range old.state.Others {
 		others[path] = true
 	}
-	m.last, m.next, m.held, m.defaults = last.stated(defaults, others), next.stated(defaults, nil), held, defaults
-	m.inForce = inForce
+	m.last = last.explicit(defaults, others)
+	m.next = next.explicit(defaults, nil)
+	m.onServers, m.defaults, m.enforced = onServers, defaults, enforced
 	if s.Keep {
-		kept := m.next.over(m.last, signingKeys, revocations)
+		kept := m.next.overlay(m.last, signingKeys, revocations)
 		for p, value := range m.next {
-			if p.claim == imports && kept[p] != nil { // its token may be from a new key
+			if p.claim == imports && kept[p] != nil { // a new key may have signed the import's token
 				kept[p] = value
 			}
 		}

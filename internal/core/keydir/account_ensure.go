@@ -31,7 +31,7 @@ func (d *Dir) EnsureAccount(s AccountSpec) (*Account, Change, error) {
 		return nil, "", err
 	}
 	if next.text == "" {
-		return old, None, errors.Join(d.noteUntrusted(s, old), d.removeLocked(pendingRel(s)))
+		return old, None, errors.Join(d.recordUntrusted(s, old), d.removeLocked(pendingRel(s)))
 	}
 	if err := d.writeCovered(old, next.covered, next.expired); err != nil {
 		return nil, "", err
@@ -52,7 +52,7 @@ func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
 	if err := claimAccounts(paths, d.path, s.Space, s.Account); err != nil { // the plan was checked without the lock
 		return nil, "", err
 	}
-	keys, fresh, err := d.drawAccountKeys(s)
+	keys, fresh, err := d.generateAccountKeys(s)
 	defer func() {
 		for _, key := range fresh {
 			key.Wipe()
@@ -61,12 +61,13 @@ func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	next, err := s.first(keys, d.SignerKey())
+	next, err := s.firstDraft(keys, d.SignerKey())
 	if err != nil {
 		return nil, "", err
 	}
 	if err = d.keepAccountKeys(s, keys, fresh); err == nil {
-		err = d.writeNote(mergedRel(s.Space, s.Account), mergeNote{mergeState: mergeState{Seen: []seenJWT{}, Removed: s.withUntrusted(nil)}}) // also replaces the state of a lost account
+		state := mergeState{Seen: []seenJWT{}, Removed: s.withUntrusted(nil)}
+		err = d.writeJSON(mergedRel(s.Space, s.Account), mergeRecord{mergeState: state}) // also replaces the state of a lost account
 	}
 	if err == nil {
 		err = d.writeAccount(s, next)
@@ -78,8 +79,8 @@ func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
 	return a, Create, err
 }
 
-// first drafts the first JWT of a new account.
-func (s AccountSpec) first(keys accountKeys, operator string) (*accountDraft, error) {
+// firstDraft drafts the first JWT of a new account.
+func (s AccountSpec) firstDraft(keys accountKeys, operator string) (*accountDraft, error) {
 	c, err := s.compose(nil, keys, nil)
 	if err != nil {
 		return nil, err
@@ -122,7 +123,7 @@ func (d *Dir) PlanAccount(s AccountSpec) (AccountPlan, error) {
 	if err != nil {
 		return AccountPlan{}, err
 	}
-	if next.text == "" || next.Adopt || s.Keep { // revocations and new keys may use up the room
+	if next.text == "" || next.Adopt || s.Keep { // revocations and new keys may use the room that CheckSize reserves
 		return next.AccountPlan, nil
 	}
 	var claims struct {
@@ -148,7 +149,7 @@ type accountKey struct {
 	kind, purpose string
 }
 
-// missing returns the keys that are still to be drawn.
+// missing returns the keys that must still be generated or taken from the agent.
 func (k *accountKeys) missing(s AccountSpec) []accountKey {
 	name := accountName(s.Space, s.Account)
 	both := []accountKey{{&k.Identity, ForAccounts, "the key of the new account " + name}, {&k.Signing, ForSigning, SigningPurpose(name)}}
@@ -171,9 +172,8 @@ func (a *Agent) ReserveAccount(s AccountSpec) (err error) {
 	return nil
 }
 
-// drawAccountKeys draws the two keys of a new account, reusing any that a killed run stored. It writes nothing. The caller wipes the
-// new keys.
-func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.KeyPair, err error) {
+// generateAccountKeys returns a new account's two keys, and reuses keys that a killed run stored. It writes nothing. The caller wipes fresh.
+func (d *Dir) generateAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.KeyPair, err error) {
 	if err := checkAccount(s.Space, s.Account); err != nil {
 		return keys, nil, err
 	}
@@ -184,7 +184,7 @@ func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.Ke
 		return keys, nil, err
 	}
 	for _, missing := range keys.missing(s) {
-		key, public, err := d.draw(missing.kind, missing.purpose, s.Rand)
+		key, public, err := d.generateKey(missing.kind, missing.purpose, s.Rand)
 		if err != nil {
 			return keys, fresh, err
 		}
@@ -193,10 +193,9 @@ func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.Ke
 	return keys, fresh, nil
 }
 
-// keepAccountKeys stores the fresh keys of a new account. It notes the public keys before it writes the seeds, so a run after a kill reuses
-// them and leaves no orphaned seed.
+// keepAccountKeys stores a new account's keys. It records the public keys first, so a run after a kill reuses them and orphans no seed.
 func (d *Dir) keepAccountKeys(s AccountSpec, keys accountKeys, fresh []nkeys.KeyPair) error {
-	if err := d.writeNote(pendingRel(s), keys); err != nil {
+	if err := d.writeJSON(pendingRel(s), keys); err != nil {
 		return err
 	}
 	for _, key := range fresh {
@@ -207,18 +206,18 @@ func (d *Dir) keepAccountKeys(s AccountSpec, keys accountKeys, fresh []nkeys.Key
 	return nil
 }
 
-// pendingKeys returns the keys that a killed run noted. A key whose seed was not stored is "".
+// pendingKeys returns the keys that a killed run recorded. A key whose seed was not stored is "".
 func (d *Dir) pendingKeys(s AccountSpec) (accountKeys, error) {
-	var noted accountKeys
-	if there, err := d.readNote(pendingRel(s), &noted); !there {
-		return noted, err
+	var pending accountKeys
+	if there, err := d.readJSON(pendingRel(s), &pending); !there {
+		return pending, err
 	}
-	for _, public := range []*string{&noted.Identity, &noted.Signing} {
+	for _, public := range []*string{&pending.Identity, &pending.Signing} {
 		if kept, err := d.HasSeed(*public); err != nil {
-			return noted, err
+			return pending, err
 		} else if !kept {
 			*public = ""
 		}
 	}
-	return noted, nil
+	return pending, nil
 }

@@ -32,7 +32,7 @@ func SignActivation(key nkeys.KeyPair, exporter, importer string, subject jwt.Su
 	return encode(c, &c.ClaimsData, key, now)
 }
 
-// keepTokens reuses the old activation tokens where the new ones differ only in their time. Otherwise every run would change the account.
+// keepTokens reuses an old activation token if the new token differs only in its time. Otherwise every run would change the account.
 func keepTokens(next, had jwt.Imports) {
 	for _, in := range next {
 		for _, old := range had {

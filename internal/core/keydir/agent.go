@@ -28,32 +28,32 @@ const (
 // Kinds lists the kinds of keys that can be in an agent.
 var Kinds = []string{ForOperator, ForAccounts, ForSigning}
 
-// OperatorPurpose is the purpose under which the operator's key is drawn.
+// OperatorPurpose is the purpose to pass to [Agent.Draw] for the operator's key.
 const OperatorPurpose = "the new key of the operator"
 
-// SigningPurpose is the purpose under which the signing key of an account is drawn.
+// SigningPurpose is the purpose to pass to [Agent.Draw] for the signing key of an account.
 func SigningPurpose(account string) string { return "the new signing key of account " + account }
 
-// Offer is what a command was told about keys in an ssh-agent. The directory remembers it. The zero value changes nothing.
+// Offer contains a command's options for keys in an ssh-agent. The directory stores them for later commands. The zero value changes nothing.
 type Offer struct {
-	Keys  []ed25519.PublicKey // an agent makes no keys, so new ones are taken from these
-	For   []string            // the kinds that are taken from them; nil leaves that as it is
-	Also  string              // without For: a kind that Keys adds
-	Taken []ed25519.PublicKey // keys that serve elsewhere, and are never drawn
-	Limit int                 // the most bytes that the agent signs; 0 leaves that as it is
+	Keys  []ed25519.PublicKey // an agent cannot generate keys, so new keys are taken from this list
+	For   []string            // the kinds of keys to take from Keys; nil keeps the stored kinds
+	Also  string              // a kind to add to the stored kinds, if Keys is set and For is nil
+	Taken []ed25519.PublicKey // keys that are in use elsewhere, and must never be taken
+	Limit int                 // the largest text that the agent signs, in bytes; 0 keeps the stored limit
 }
 
 // Empty reports whether the offer changes nothing.
 func (o Offer) Empty() bool { return len(o.Keys)+len(o.Taken) == 0 && o.For == nil && o.Limit == 0 }
 
-// In returns options with which a new directory takes the offer.
+// In returns the options with the offer added, so that a new directory stores the offer.
 func (o Offer) In(options Options) Options {
 	options.offer = o
 	return options
 }
 
-// anyHeld reports whether the offer lists no keys, or one that can sign now.
-func (o Offer) anyHeld() bool {
+// anyKeyReady reports whether the offer lists no keys, or at least one key that can sign now.
+func (o Offer) anyKeyReady() bool {
 	if len(o.Keys) == 0 {
 		return true
 	}
@@ -66,9 +66,9 @@ const (
 	agentSchema = "cotalctl/agent/v1"
 )
 
-type agentNote struct {
+type agentRecord struct {
 	Schema string   `json:"schema"`
-	For    []string `json:"for"` // nil until it is chosen
+	For    []string `json:"for"` // the kinds of keys that come from the agent; nil until the user chooses
 	Limit  int      `json:"limit,omitempty"`
 	Spare  []string `json:"spare"` // see [signer.Line]
 	Used   []string `json:"used"`  // in use or replaced, and never spare again
@@ -76,19 +76,19 @@ type agentNote struct {
 
 // Agent is the source of a directory's new keys. Keys of a kind that belongs in the agent never fall back to a file.
 type Agent struct {
-	dir   *Dir // nil in the plan for a directory that does not exist
-	note  agentNote
-	drawn map[string]string // lines by purpose, so that a plan and its execution get the same key
+	dir      *Dir // nil in the plan for a directory that does not exist
+	record   agentRecord
+	reserved map[string]string // [signer.Line] of a key by purpose, so that a plan and its execution get the same key
 }
 
 // NewAgent returns the source of keys that a new directory would have.
 func NewAgent(o Offer) *Agent {
-	a := &Agent{drawn: map[string]string{}}
-	a.note.take(o)
+	a := &Agent{reserved: map[string]string{}}
+	a.record.applyOffer(o)
 	return a
 }
 
-func (n *agentNote) take(o Offer) {
+func (n *agentRecord) applyOffer(o Offer) {
 	switch {
 	case o.For != nil:
 		n.For = o.For
@@ -123,9 +123,9 @@ func AgentOf(d *Dir) (*Agent, error) {
 	if d.agent != nil {
 		return d.agent, nil
 	}
-	a := &Agent{dir: d, drawn: map[string]string{}}
-	there, err := d.readNote(agentFile, &a.note)
-	if err == nil && there && a.note.Schema != agentSchema {
+	a := &Agent{dir: d, reserved: map[string]string{}}
+	there, err := d.readJSON(agentFile, &a.record)
+	if err == nil && there && a.record.Schema != agentSchema {
 		err = damaged(d.join(agentFile), errors.New("it has no known schema, so a newer cotalctl may have written it"))
 	}
 	if err != nil {
@@ -135,9 +135,9 @@ func AgentOf(d *Dir) (*Agent, error) {
 	return a, nil
 }
 
-// Accept adds an offer to what the directory remembers, and forgets earlier draws. With planOnly it writes nothing. If that changes where
-// new keys come from, news says so.
-func Accept(d *Dir, o Offer, planOnly bool) (news string, err error) {
+// Accept adds an offer to the directory's stored options, and forgets the reserved keys. With planOnly it writes nothing. If the offer changes where
+// new keys come from, it returns the new [Agent.Rule].
+func Accept(d *Dir, o Offer, planOnly bool) (newRule string, err error) {
 	d.agent = nil
 	if o.Empty() {
 		return "", nil
@@ -146,26 +146,26 @@ func Accept(d *Dir, o Offer, planOnly bool) (news string, err error) {
 	if err != nil {
 		return "", err
 	}
-	before := slices.Clone(a.note.For)
-	a.note.take(o)
-	if !slices.Equal(before, a.note.For) || len(a.note.For) == 0 && len(o.Keys) > 0 {
-		news = a.Rule()
+	before := slices.Clone(a.record.For)
+	a.record.applyOffer(o)
+	if !slices.Equal(before, a.record.For) || len(a.record.For) == 0 && len(o.Keys) > 0 {
+		newRule = a.Rule()
 	}
-	if planOnly || !o.anyHeld() { // a wrong list must not become the rule for later commands
-		return news, nil
+	if planOnly || !o.anyKeyReady() { // a wrong list must not become the rule for later commands
+		return newRule, nil
 	}
-	return news, d.writeNote(agentFile, a.note)
+	return newRule, d.writeJSON(agentFile, a.record)
 }
 
 // Rule says where new keys come from.
 func (a *Agent) Rule() string {
-	if len(a.note.For) == 0 {
+	if len(a.record.For) == 0 {
 		return "new keys are files"
 	}
-	return "new keys come from the ssh-agent for: " + strings.Join(a.note.For, ", ")
+	return "new keys come from the ssh-agent for: " + strings.Join(a.record.For, ", ")
 }
 
-// Draw returns a new key of a kind, without storing it. purpose names it, such as "the key of account shop". The caller wipes it.
+// Draw generates a key or takes it from the agent, without storing it. purpose names the key, as in "the key of account shop". The caller wipes it.
 func (a *Agent) Draw(kind, purpose string, rand io.Reader) (nkeys.KeyPair, string, error) {
 	key, err := a.Reserve(kind, purpose)
 	switch {
@@ -185,61 +185,61 @@ func prefixOf(kind string) nkeys.PrefixByte {
 	return nkeys.PrefixByteAccount
 }
 
-// Reserve returns the key that [Agent.Draw] will return, or nil if that will be a file.
+// Reserve returns the key that [Agent.Draw] will take from the agent, or nil if Draw will generate a key.
 func (a *Agent) Reserve(kind, purpose string) (*signer.Key, error) {
-	if !slices.Contains(a.note.For, kind) {
+	if !slices.Contains(a.record.For, kind) {
 		return nil, nil
 	}
 	raw, err := a.choose(purpose)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", purpose, err)
 	}
-	a.drawn[purpose] = signer.Line(raw)
+	a.reserved[purpose] = signer.Line(raw)
 	return signer.New(prefixOf(kind), raw)
 }
 
 func (a *Agent) choose(purpose string) (ed25519.PublicKey, error) {
-	if line := a.drawn[purpose]; line != "" {
+	if line := a.reserved[purpose]; line != "" {
 		return signer.ParseLine(line)
 	}
-	free, err := a.free()
+	unused, err := a.unusedKeys()
 	if err != nil {
 		return nil, err
 	}
-	if len(free) == 0 {
+	if len(unused) == 0 {
 		return nil, exit.Refused(errors.New("it belongs in the ssh-agent, but no spare key is left for it"),
 			"add keys to the agent, and run this again with a longer list as --agent-keys FILE; cotalctl explain signers says how many")
 	}
-	return signer.FirstHeld(free...)
+	return signer.FirstHeld(unused...)
 }
 
-// free returns the keys that nothing uses: the spare ones, or else those that a failed run has stored and never named.
-func (a *Agent) free() ([]ed25519.PublicKey, error) {
-	free, err := a.filter(a.note.Spare, func(stored string) bool { return stored == "" })
-	if len(free) > 0 || err != nil || a.dir == nil {
-		return free, err
+// unusedKeys returns the spare keys. If none is left, it returns the keys that a failed run stored and that no JWT or record refers to.
+func (a *Agent) unusedKeys() ([]ed25519.PublicKey, error) {
+	unused, err := a.filter(a.record.Spare, func(stored string) bool { return stored == "" })
+	if len(unused) > 0 || err != nil || a.dir == nil {
+		return unused, err
 	}
 	named, err := a.dir.namedKeys()
 	if err != nil {
 		return nil, err
 	}
-	return a.filter(slices.Concat(a.note.Spare, a.note.Used), func(stored string) bool {
+	return a.filter(slices.Concat(a.record.Spare, a.record.Used), func(stored string) bool {
 		return stored != "" && !bytes.Contains(named, []byte(stored))
 	})
 }
 
-// filter returns the keys that are not drawn, and that keep accepts. It gets the nkey under which the directory has the key, or "".
+// filter returns the unreserved keys that keep accepts. keep gets the nkey under which the directory stores the key, or "" if it is not stored.
 func (a *Agent) filter(lines []string, keep func(stored string) bool) (keys []ed25519.PublicKey, err error) {
-	drawn := map[string]bool{}
-	for _, line := range a.drawn {
-		drawn[line] = true
+	reserved := map[string]bool{}
+	for _, line := range a.reserved {
+		reserved[line] = true
 	}
 	for _, line := range lines {
 		raw, err := signer.ParseLine(line)
 		if err != nil {
 			return nil, damaged(a.dir.join(agentFile), err)
 		}
-		if !drawn[line] && keep(a.stored(raw)) {
+		if !reserved[line] && keep(a.stored(raw)) {
 			keys = append(keys, raw)
 		}
 	}
@@ -261,7 +261,7 @@ func (a *Agent) stored(raw ed25519.PublicKey) string {
 
 // namedKeys returns a text that has every public key to which the directory's JWTs and records refer.
 func (d *Dir) namedKeys() ([]byte, error) {
-	if d.operator == nil { // it is being made
+	if d.operator == nil { // the directory is being created
 		return nil, nil
 	}
 	records, err := d.readTree("spaces")
@@ -283,7 +283,7 @@ func (d *Dir) namedKeys() ([]byte, error) {
 	return text, nil
 }
 
-// keepReference stores a key of the agent, and ends its time as a spare.
+// keepReference stores the reference to a key in the agent, and moves the key from the spare keys to the used keys.
 func (d *Dir) keepReference(key *signer.Key, public string) error {
 	if _, err := d.write(keyPath(public), key.Reference()); err != nil {
 		return err
@@ -292,16 +292,17 @@ func (d *Dir) keepReference(key *signer.Key, public string) error {
 	if err != nil {
 		return err
 	}
-	i := slices.Index(a.note.Spare, key.Line())
+	i := slices.Index(a.record.Spare, key.Line())
 	if i < 0 {
 		return nil
 	}
-	a.note.Spare, a.note.Used = slices.Delete(a.note.Spare, i, i+1), append(a.note.Used, key.Line())
-	return d.writeNote(agentFile, a.note)
+	a.record.Spare = slices.Delete(a.record.Spare, i, i+1)
+	a.record.Used = append(a.record.Used, key.Line())
+	return d.writeJSON(agentFile, a.record)
 }
 
-// draw is [Agent.Draw] with the directory's agent.
-func (d *Dir) draw(kind, purpose string, rand io.Reader) (nkeys.KeyPair, string, error) {
+// generateKey calls [Agent.Draw] on the directory's agent.
+func (d *Dir) generateKey(kind, purpose string, rand io.Reader) (nkeys.KeyPair, string, error) {
 	a, err := AgentOf(d)
 	if err != nil {
 		return nil, "", err

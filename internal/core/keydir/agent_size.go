@@ -10,27 +10,27 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
 
-// An account whose operator's key is in an agent keeps room for this many revocations, of this many bytes of JSON each.
+// If the operator's key is in an agent, an account keeps room for spareRevocations revocations, of revocationBytes bytes of JSON each.
 const spareRevocations, revocationBytes = 32, 70
 
-// CheckSize refuses an account that the agent could not sign. size is that of its JWT, which has some revocations. Those use up the
-// room, so that they never block a change that fits.
+// CheckSize refuses an account that is too large for the agent to sign. size is the length of its JWT, and revocations is how many the JWT has.
+// Existing revocations count against the reserved room, so that they never block a change that fits.
 func (a *Agent) CheckSize(account string, size, revocations int) error {
 	room := max(0, spareRevocations-revocations)
 	need := size + base64.RawURLEncoding.EncodedLen(room*revocationBytes+min(room, 1)*len(`"revocations":{},`))
-	limit := cmp.Or(a.note.Limit, signer.TokenLimit)
+	limit := cmp.Or(a.record.Limit, signer.TokenLimit)
 	if need <= limit {
 		return nil
 	}
 	hint := "move some profiles to another account"
-	if a.note.Limit == 0 {
+	if a.record.Limit == 0 {
 		hint = fmt.Sprintf("that is what a token signs; if the key is in none, add --agent-limit %d; otherwise %s", signer.AgentLimit, hint)
 	}
 	return exit.Refused(fmt.Errorf("account %s: %w for the operator's key in the ssh-agent: it needs %d bytes, with room for %d revocations, "+
 		"but the limit is %d", account, ErrTooLarge, need, room, limit), hint)
 }
 
-// CheckSigner is [Agent.CheckSize] and [Dir.SignerReady] for the key that signs the directory's accounts. A file passes.
+// CheckSigner runs [Agent.CheckSize] and [Dir.SignerReady] for the key that signs the directory's accounts. A key in a file always passes.
 func (d *Dir) CheckSigner(account string, size, revocations int) error {
 	if key, err := AgentKey(d, d.SignerKey()); key == nil {
 		return err
@@ -64,6 +64,6 @@ func AgentKey(d *Dir, public string) (*signer.Key, error) {
 		return nil, err
 	}
 	defer key.Wipe()
-	held, _ := key.(*signer.Key)
-	return held, nil
+	agentKey, _ := key.(*signer.Key)
+	return agentKey, nil
 }

@@ -28,7 +28,7 @@ type Running struct {
 
 	WebSocket string `json:"websocket,omitempty"` // ws://host:port, if that listener is open
 
-	// A broker with TLS has a certificate for its public name. Commands on this machine dial an address, and so compare its digest.
+	// A broker's TLS certificate is for its public name. Commands on this machine dial an address instead, so they check the certificate's digest.
 	Pin    string `json:"pin,omitempty"`    // SHA-256 of the certificate, in hex
 	Client string `json:"client,omitempty"` // a client certificate and its key in PEM, which only this run of the broker accepts
 }
@@ -47,9 +47,9 @@ func (d *Dir) AcquireBroker(ctx context.Context, wait time.Duration) (*BrokerLoc
 	waiting, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	for {
-		held, running, err := d.tryBroker(ctx)
+		lock, running, err := d.tryBroker(ctx)
 		if !errors.Is(err, ErrLocked) {
-			return held, running, err
+			return lock, running, err
 		}
 		if retry.Sleep(waiting, lockRetry) != nil {
 			return nil, nil, err
@@ -70,7 +70,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		if r := d.Announced(ctx); r != nil {
 			return nil, r, nil
 		}
-		if r, err := d.findStockServer(ctx); err == nil && r != nil { // the process that has the lock may only be checking, like this one
+		if r, err := d.findStockServer(ctx); err == nil && r != nil { // the process that has the lock may only be looking for a server too
 			return nil, r, nil
 		}
 		return nil, nil, exit.WithHint(fmt.Errorf("%s: %w: another process runs its broker at an unknown address", d.path, ErrLocked),
@@ -84,11 +84,11 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		unlock()
 		return nil, running, err
 	}
-	held := &BrokerLock{dir: d, unlock: &unlock}
+	lock := &BrokerLock{dir: d, unlock: &unlock}
 	if err := files.Remove(d.join(brokerFile)); err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("broker record: %w", err), held.Release())
+		return nil, nil, errors.Join(fmt.Errorf("broker record: %w", err), lock.Release())
 	}
-	return held, nil, nil
+	return lock, nil, nil
 }
 
 // brokerRecord is the content of broker.json.
@@ -145,7 +145,7 @@ func (l *BrokerLock) Release() error {
 	return errors.Join(err, l.dir.unblockStockServer())
 }
 
-// Announced returns the recorded broker if it answers with the recorded id. It returns nil for a stale record.
+// Announced returns the recorded broker if it answers with the recorded id. It returns nil if the record is outdated.
 func (d *Dir) Announced(ctx context.Context) *Running {
 	r := RecordedBroker(d.path)
 	u, err := url.Parse(r.URL)
@@ -164,7 +164,7 @@ func (d *Dir) Announced(ctx context.Context) *Running {
 func (d *Dir) Serving(ctx context.Context) *Running {
 	running := d.Announced(ctx)
 	if running == nil {
-		running, _ = d.findStockServer(ctx) // an error means that none is identified yet
+		running, _ = d.findStockServer(ctx) // an error means that no server is identified yet
 	}
 	return running
 }
@@ -172,8 +172,8 @@ func (d *Dir) Serving(ctx context.Context) *Running {
 // Expect records that this process is starting a broker for clients. Call it before the accounts are read.
 func (l *BrokerLock) Expect() error { return l.Announce(Running{PID: os.Getpid()}) }
 
-// Awaited reports whether a server for clients is starting on the directory, or runs there, whether or not it answers. Any that starts later
-// reads the accounts as they are now.
+// Awaited reports whether a server for clients is starting or running on the directory, whether or not it answers. A server that starts after this
+// call reads the accounts as they are now.
 func Awaited(ctx context.Context, d *Dir) bool {
 	if pid := RecordedBroker(d.path).PID; pid > 0 && lookUp(pid).alive {
 		return true

@@ -28,24 +28,24 @@ import (
 type Bundle struct {
 	Info     SpaceInfo         `json:"record"`
 	Accounts map[string]string `json:"accounts"` // JWTs, by [AccountID]
-	Seeds    map[string][]byte `json:"seeds"`    // by public key; a key in an agent has its reference
+	Seeds    map[string][]byte `json:"seeds"`    // by public key; for a key in an agent, the reference to it
 	Files    map[string][]byte `json:"files"`    // other files below spaces/NAME, by slash-separated path
 	Issued   map[string][]byte `json:"issued"`   // files below issued/NAME
 }
 
-// payloadFile is only in a bundle. It is named as a lock so that no release copies it on.
+// payloadFile exists only in a bundle. Its name ends in .lock, so that no release copies the file any further.
 const payloadFile = "max-payload.lock"
 
-// NoteMaxPayload notes the limit of the servers that a bundle comes from.
+// NoteMaxPayload records the max_payload of the servers that a bundle comes from.
 func NoteMaxPayload(b *Bundle, bytes int) { b.Files[payloadFile] = []byte(strconv.Itoa(bytes)) }
 
-// MaxPayload returns that limit, or 0 if it is not known.
+// MaxPayload returns the limit that [NoteMaxPayload] recorded, or 0 if it is not known.
 func (b *Bundle) MaxPayload() int {
 	limit, _ := strconv.Atoi(string(b.Files[payloadFile]))
 	return limit
 }
 
-// Bundle reads a space. It includes only the seeds that the space's accounts name, never those of the operator or the system account.
+// Bundle reads a space. It includes only the seeds that the space's accounts name, never the operator's or the system account's seeds.
 func (d *Dir) Bundle(space string) (*Bundle, error) {
 	b, err := d.bundle(space)
 	if err != nil {
@@ -93,7 +93,7 @@ func (d *Dir) bundleAccount(b *Bundle, space, id string) error {
 	file := filepath.Base(accountRel(space, id))
 	delete(b.Files, file)
 	b.Accounts[id] = a.JWT
-	b.Files[file+mergedSuffix], err = json.Marshal(mergeNote{mergeState: a.state})
+	b.Files[file+mergedSuffix], err = json.Marshal(mergeRecord{mergeState: a.state})
 	return err
 }
 
@@ -170,35 +170,35 @@ func (b *Bundle) Check(space string) error {
 	return errors.Join(errs...)
 }
 
-// Unpack is [UnpackJoined] for a directory that has all of the space, with keep, or none of it.
+// Unpack calls [UnpackJoined]. Set keep if the directory has the whole space; otherwise the directory must have no part of it.
 func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
 	return UnpackJoined(d, space, b, &Restoring{Keep: keep}, time.Time{})
 }
 
 // UnpackJoined writes a bundle's keys, files and accounts, but not space.yaml. The directory's operator signs the accounts, which get the
 // revocations of both versions. [KindOf] has the rules for the files.
-func UnpackJoined(d *Dir, space string, b *Bundle, note *Restoring, now time.Time) error {
-	if err := d.joinSeeds(space, b, note.Keep); err != nil {
+func UnpackJoined(d *Dir, space string, b *Bundle, progress *Restoring, now time.Time) error {
+	if err := d.joinSeeds(space, b, progress.Keep); err != nil {
 		return err
 	}
-	if !note.Keep || note.Partial {
-		if err := cmp.Or(d.joinIssued(space, b.Issued, note.Keep), d.joinFolder(space, b, note.Keep, now)); err != nil {
+	if !progress.Keep || progress.Partial {
+		if err := cmp.Or(d.joinIssued(space, b.Issued, progress.Keep), d.joinFolder(space, b, progress.Keep, now)); err != nil {
 			return err
 		}
 	}
-	roster, err := d.Roster(space)
+	listedUsers, err := d.Roster(space)
 	if err != nil {
 		return err
 	}
 	for _, id := range sorted.Keys(b.Accounts) {
-		if err := d.unpackAccount(space, id, b.Accounts[id], note.Keep, roster); err != nil {
+		if err := d.unpackAccount(space, id, b.Accounts[id], progress.Keep, listedUsers); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// joinSeeds writes a bundle's seeds. If the directory leads, it gets only those that it trusts and has lost.
+// joinSeeds writes a bundle's seeds. If the directory's version wins (keep), it writes only the missing seeds of keys that the directory trusts.
 func (d *Dir) joinSeeds(space string, b *Bundle, keep bool) error {
 	var trusted map[string]bool
 	if keep {
@@ -240,11 +240,11 @@ func (d *Dir) joinFolder(space string, b *Bundle, keep bool, now time.Time) erro
 	if err != nil {
 		return err
 	}
-	leader, other := b.Files, own
+	winner, other := b.Files, own
 	if keep {
-		leader, other = other, leader
+		winner, other = other, winner
 	}
-	joined, err := joinFiles(leader, other, now)
+	joined, err := joinFiles(winner, other, now)
 	if err != nil {
 		return err
 	}
@@ -263,7 +263,7 @@ func (d *Dir) joinFolder(space string, b *Bundle, keep bool, now time.Time) erro
 	return d.remove(gone...)
 }
 
-func (d *Dir) unpackAccount(space, id, token string, keep bool, roster *Roster) error {
+func (d *Dir) unpackAccount(space, id, token string, keep bool, listedUsers *Roster) error {
 	other := token
 	had, err := d.Account(space, id)
 	switch {
@@ -279,29 +279,29 @@ func (d *Dir) unpackAccount(space, id, token string, keep bool, roster *Roster) 
 	if err != nil {
 		return err
 	}
-	var overdue jwt.RevocationList
+	var missing jwt.RevocationList
 	if had != nil {
 		current, err := jwt.DecodeAccountClaims(token)
 		if err != nil {
 			return err
 		}
 		c.Revocations = had.withoutCovered(c.Revocations, current.Revocations)
-		overdue = roster.overdue(current)
+		missing = listedUsers.missingRevocations(current)
 	}
 	next, err := tokenEntries(token)
 	if err == nil {
-		err = next.denyUntrusted(nil, other)
+		err = next.removeUntrusted(nil, other)
 	}
 	if err != nil {
 		return err
 	}
 	next.revoke(c.Revocations)
-	next.revoke(overdue)
-	if token, err = d.signEntries(next.revised(revisionOf(token)), time.Unix(newest(token, other), 0)); err != nil {
+	next.revoke(missing)
+	if token, err = d.signEntries(next.revised(revisionOf(token)), time.Unix(lastIssued(token, other), 0)); err != nil {
 		return err
 	}
 	if had != nil && had.JWT != token { // servers may still have the replaced JWT, so remember it
-		err = d.writeMerged(had, had.follow(nil))
+		err = d.writeMerged(had, had.nextState(nil))
 	}
 	if err == nil {
 		_, err = d.write(accountRel(space, id), []byte(token))
@@ -328,7 +328,7 @@ func (d *Dir) writeTree(rel string, list map[string][]byte) error {
 	return d.wrote(rel)
 }
 
-// SignersReady fails if a key that signs the space's own logins belongs in an agent, and is not there. A restore needs those keys.
+// SignersReady fails if an unscoped signing key of the space belongs in an agent, and is not there. A restore needs those keys to log in.
 func (b *Bundle) SignersReady() error {
 	for _, id := range slices.Sorted(maps.Keys(b.Accounts)) {
 		claims, err := jwt.DecodeAccountClaims(b.Accounts[id])
@@ -337,7 +337,7 @@ func (b *Bundle) SignersReady() error {
 		}
 		for _, public := range slices.Sorted(maps.Keys(claims.SigningKeys)) {
 			key, err := signer.Referenced(b.Seeds[public], public)
-			if err != nil || claims.SigningKeys[public] != nil { // a file, or the key of a profile
+			if err != nil || claims.SigningKeys[public] != nil { // the key is in a file, or is a scoped key
 				continue
 			}
 			if err := key.Ready(); err != nil {

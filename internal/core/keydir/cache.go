@@ -7,8 +7,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// Cache spares a process that mints for long the decoding of JWTs that it has seen before. Every file is still read each time, so nothing
-// in it can be outdated. The claims of a directory that it opens are shared, and must not be changed. The zero value is empty.
+// Cache lets a long-running process that mints credentials decode each JWT only once. Every file is still read each time, so the cache is never
+// outdated. Directories that it opens share their claims, so callers must not change the claims. The zero value is an empty cache.
 type Cache struct {
 	mu       sync.Mutex
 	last     *Dir                          // never handed out
@@ -19,10 +19,10 @@ type Cache struct {
 // mostCached bounds the accounts in a cache. Each revocation makes a new token.
 const mostCached = 64
 
-// Open is [Open]. It checks the modes of all keys only when the directory, its operator or its system account is new to the cache. The
-// mode of a key that signs is checked each time.
+// Open is like the function [Open], but checks the modes of all key files only when the directory, its operator or its system account is new to the
+// cache. The mode of a key that signs is checked each time.
 func (c *Cache) Open(path string) (*Dir, error) {
-	d, err := at(path)
+	d, err := dirAt(path)
 	if err != nil {
 		return nil, err
 	}
@@ -57,10 +57,10 @@ func (c *Cache) Open(path string) (*Dir, error) {
 
 // takeLoaded copies what [Dir.load] has found.
 func (d *Dir) takeLoaded(from *Dir) {
-	d.operator, d.rootAway, d.guest, d.system, d.loaded = from.operator, from.rootAway, from.guest, from.system, from.loaded
+	d.operator, d.rootOffline, d.external, d.system, d.loaded = from.operator, from.rootOffline, from.external, from.system, from.loaded
 }
 
-// account is jwt.DecodeAccountClaims. c may be nil.
+// account is like jwt.DecodeAccountClaims, but caches the result. c may be nil.
 func (c *Cache) account(token string) (*jwt.AccountClaims, error) {
 	if c == nil {
 		return jwt.DecodeAccountClaims(token)
@@ -84,7 +84,7 @@ func (c *Cache) account(token string) (*jwt.AccountClaims, error) {
 	return claims, nil
 }
 
-// sweepEvery is how often a process removes the records that have expired. That lists them all, so it cannot be done for each credential.
+// sweepEvery is how often a process removes expired records. Removing them lists all records, which is too slow to do for each credential.
 const sweepEvery = time.Minute
 
 // sweepDue reports whether the expired records of a space are to be removed now. c may be nil.

@@ -55,7 +55,7 @@ func (d *Dir) Callout(space string) (Callout, error) {
 }
 
 // WriteCallout stores the callout's public keys. Call it before an account lists them, or the directory would try to sign with them.
-func (d *Dir) WriteCallout(space string, c Callout) error { return d.writeNote(calloutRel(space), c) }
+func (d *Dir) WriteCallout(space string, c Callout) error { return d.writeJSON(calloutRel(space), c) }
 
 // DefaultSentinel returns the server's default_sentinel and the space that it belongs to, or "".
 func (d *Dir) DefaultSentinel() (token, space string, err error) {

@@ -25,8 +25,8 @@ const (
 // maxPayloadForDefaultPending is half of the server's default max_pending of 64 MiB. A client must be able to have two messages pending.
 const maxPayloadForDefaultPending = 32 << 20
 
-// A server sends a share of a queue group's requests to a silent client or route until it drops that. These settings make it do so within
-// 30 s, instead of six minutes. The interval is above that of our clients, so a server need not ping them.
+// A server keeps sending a share of a queue group's requests to a silent client or route until it drops the connection. These settings make it drop
+// the connection within 30 s, not six minutes. Our clients ping more often than this, so a server need not ping them.
 const (
 	ClusterPingInterval = 6 * time.Second
 	ClusterPingMax      = 3
@@ -124,7 +124,7 @@ func (d *Dir) HelmValues(options ServerOptions) (map[string]any, error) {
 		jetStream["merge"] = values{"sync_interval": "always"}
 	}
 	resolver := values{"enabled": true, "merge": values{"type": "full", "allow_delete": false, "interval": "2s"}}
-	// The chart only reloads a changed configuration, and a server takes these two JWTs only when it starts.
+	// The chart only reloads a changed configuration, but a server reads these two JWTs only at start. The annotation makes the pods restart.
 	trust := values{"cotalctl/trust": fmt.Sprintf("sha256:%.8x", sha256.Sum256([]byte(o.operator+o.system)))}
 	return values{"config": values{"jetstream": jetStream, "resolver": resolver, "merge": merge},
 		"podTemplate": values{"merge": values{"metadata": values{"annotations": trust}}}}, err
@@ -150,14 +150,14 @@ func (d *Dir) ServerConfig(options ServerOptions) ([]byte, error) {
 	if o.MaxPayload > maxPayloadForDefaultPending {
 		fmt.Fprintf(&b, "max_pending: %d\n", 2*o.MaxPayload)
 	}
-	if o.Store != "" { // a server on the directory itself is alone
+	if o.Store != "" { // a server that stores in the directory itself is not in a cluster
 		fmt.Fprintf(&b, "ping_interval: %q\nping_max: %d\n", ClusterPingInterval, ClusterPingMax)
 	}
 	fmt.Fprintf(&b, "\n%s: %s\nsystem_account: %s\n", operatorKey, quote(o.operator), quote(d.SystemAccount()))
 	if o.sentinel != "" {
 		fmt.Fprintf(&b, "default_sentinel: %s\n", quote(o.sentinel))
 	}
-	// A server that returns admits revoked users until it has compared its accounts with its peers', which it does at this interval.
+	// A restarted server admits revoked users until it has compared its accounts with its peers, which it does at this interval.
 	fmt.Fprintf(&b, "resolver: {\n  type: full\n  dir: %s\n  allow_delete: false\n  interval: \"2s\"\n}\n", quote(filepath.Join(store, "resolver")))
 	fmt.Fprintf(&b, "resolver_preload: {\n  # system\n  %s: %s\n", quote(d.SystemAccount()), quote(o.system))
 	for _, a := range o.accounts {

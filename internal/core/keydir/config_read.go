@@ -119,7 +119,7 @@ var (
 	windowsRoot = lazy.Regexp(`^(?:[A-Za-z]:|\\)\\`)
 )
 
-// separator returns that of an absolute path, or "" for a relative one. Another system may have written the path.
+// separator returns the separator of an absolute path, or "" for a relative path. Another operating system may have written the path.
 func separator(path string) string {
 	switch {
 	case strings.HasPrefix(path, "/"):

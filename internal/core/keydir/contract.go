@@ -12,20 +12,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// A space keeps the text of a contract that it was provisioned with from a file or a folder. contract.json names the current version, and is
-// written after that version's files.
+// If a space was provisioned with a contract from a file or a folder, the space keeps the contract's text. contract.json names the current version,
+// and is written after that version's files.
 const (
 	contractsFile   = "contract.json"
 	contractsFolder = "contracts"
 	contractsSchema = "cotalctl/contract-record/v1"
 )
 
-// Contracts says which versions of its contract a space has. A version is named by a digest, which the name of a policy's file follows after
-// a slash. That of a built-in contract has the contract's name.
+// Contracts says which versions of its contract a space has. The name of a version is a digest, or DIGEST/FILE for a policy. The version of a
+// built-in contract has the contract's name.
 type Contracts struct {
 	Schema  string `json:"schema"`
 	Current string `json:"current"`
-	First   string `json:"first"` // it also stands for the credentials whose record names no version
+	First   string `json:"first"` // also the version of credentials whose record names no version
 }
 
 func contractsRel(space string) string { return filepath.Join("spaces", space, contractsFile) }
@@ -38,7 +38,7 @@ func ContractPath(dir, space, version string) string {
 // ContractsOf reads a space's contract.json. The result is zero if that file is missing, as in the directory of an earlier release.
 func ContractsOf(dir, space string) (c Contracts, err error) {
 	d := &Dir{path: dir}
-	there, err := d.readNote(contractsRel(space), &c)
+	there, err := d.readJSON(contractsRel(space), &c)
 	if err == nil && there && (c.Schema != contractsSchema || !filepath.IsLocal(c.Current) || !filepath.IsLocal(c.First)) {
 		err = fmt.Errorf("%s is not a record of the format %s", d.join(contractsRel(space)), contractsSchema)
 	}
@@ -48,7 +48,7 @@ func ContractsOf(dir, space string) (c Contracts, err error) {
 	return c, nil
 }
 
-// ContractVersion names the version that has these files. They are keyed by path, or by name for a policy, which is one file.
+// ContractVersion returns the name of the version that has these files. texts is keyed by path, or by file name for a policy, which is one file.
 func ContractVersion(texts map[string][]byte, policy bool) string {
 	var all strings.Builder
 	for _, name := range sorted.Keys(texts) {
@@ -61,8 +61,8 @@ func ContractVersion(texts map[string][]byte, policy bool) string {
 	return version
 }
 
-// StoreContract makes a version the current one. Of the earlier ones it keeps the last, which a running command may be reading, and those
-// that credentials were issued under.
+// StoreContract makes a version the current version. It deletes earlier versions, except the previous version, which a running command may be
+// reading, and the versions that unexpired credentials were issued under.
 func StoreContract(d *Dir, space, version string, texts map[string][]byte, now time.Time) error {
 	was, err := ContractsOf(d.path, space)
 	if err != nil || was.Current == version {
@@ -77,7 +77,7 @@ func StoreContract(d *Dir, space, version string, texts map[string][]byte, now t
 	if err := d.writeTree(filepath.Join(all, folder(version)), texts); err != nil {
 		return err
 	}
-	if err := d.writeNote(contractsRel(space), next); err != nil || was.Current == "" {
+	if err := d.writeJSON(contractsRel(space), next); err != nil || was.Current == "" {
 		return err
 	}
 	issued, err := d.Issued(space, now)

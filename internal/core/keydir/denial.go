@@ -14,55 +14,55 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
-// DenialsFolder is the folder of a space in which denials wait for the lock or the lease that a revocation did not get.
+// DenialsFolder is the folder of a space for deferred revocation sets. A command defers its set if it cannot get the lock or the lease.
 const DenialsFolder = "denials"
 
-// Denial takes access away. Denials commute, so they can be applied in any order, and more than once.
+// Denial is a revocation set: users to revoke and signing keys to remove. Sets can be applied in any order, and more than once.
 type Denial struct {
 	Users   map[string]jwt.RevocationList `json:"users,omitempty"`   // by the account's public key
 	Signers map[string][]string           `json:"signers,omitempty"` // signing keys to remove, by the account's public key
-	Keys    []string                      `json:"keys,omitempty"`    // all users that were named, even those that are revoked already
-	Given   []Issued                      `json:"given,omitempty"`   // their credentials, which may not be on record
+	Keys    []string                      `json:"keys,omitempty"`    // all users that the command named, even if they are revoked already
+	Given   []Issued                      `json:"given,omitempty"`   // the credentials of those users, which the directory may have no record of
 	Exact   bool                          `json:"exact,omitempty"`   // later credentials of the users stay valid
-	Log     string                        `json:"log,omitempty"`     // its line of the log, if its run could not write that
+	Log     string                        `json:"log,omitempty"`     // the log line, if the command could not write it
 }
 
-func denialsRel(space string) string { return filepath.Join("spaces", space, DenialsFolder) }
+func revocationSetsRel(space string) string { return filepath.Join("spaces", space, DenialsFolder) }
 
-// Defer stores a denial for whoever next has the lock of the accounts. It needs no lock, because each denial has its own file.
-func Defer(d *Dir, space string, denial Denial) error {
-	text, err := json.Marshal(denial)
+// Defer stores a revocation set for the next command that locks the accounts. It needs no lock, because each set has its own file.
+func Defer(d *Dir, space string, set Denial) error {
+	text, err := json.Marshal(set)
 	if err != nil {
 		return err
 	}
-	if err := d.mkdir(denialsRel(space)); err != nil {
+	if err := d.mkdir(revocationSetsRel(space)); err != nil {
 		return err
 	}
-	return files.Replace(d.join(filepath.Join(denialsRel(space), digest(string(text))[:16]+".json")), text)
+	return files.Replace(d.join(filepath.Join(revocationSetsRel(space), digest(string(text))[:16]+".json")), text)
 }
 
-// HasDeferred reports whether denials of a space wait to be applied.
+// HasDeferred reports whether a space has revocation sets that wait to be applied.
 func HasDeferred(d *Dir, space string) bool {
-	names, err := d.list(denialsRel(space))
-	return err != nil || slices.ContainsFunc(names, isDenial)
+	names, err := d.list(revocationSetsRel(space))
+	return err != nil || slices.ContainsFunc(names, isRevocationSet)
 }
 
-func isDenial(name string) bool { return strings.HasSuffix(name, ".json") && !source.Junk(name) }
+func isRevocationSet(name string) bool { return strings.HasSuffix(name, ".json") && !source.Junk(name) }
 
-// TakeDeferred calls apply with each deferred denial of a space, and then removes it.
+// TakeDeferred calls apply with each deferred revocation set of a space, and then removes the set's file.
 func TakeDeferred(d *Dir, space string, apply func(Denial) error) error {
-	names, err := d.list(denialsRel(space))
-	for _, name := range slice.Filter(names, isDenial) {
-		var denial Denial
-		rel := filepath.Join(denialsRel(space), name)
-		if _, err := d.readNote(rel, &denial); err != nil {
+	names, err := d.list(revocationSetsRel(space))
+	for _, name := range slice.Filter(names, isRevocationSet) {
+		var set Denial
+		rel := filepath.Join(revocationSetsRel(space), name)
+		if _, err := d.readJSON(rel, &set); err != nil {
 			return exit.WithHint(err, "remove the file, and repeat the last revocations")
 		}
-		if err := apply(denial); err != nil {
+		if err := apply(set); err != nil {
 			return err
 		}
-		if denial.Log != "" {
-			_ = AppendLines(d.join(filepath.Dir(logRel(space))), []byte(denial.Log)) // the log must not stop a revocation
+		if set.Log != "" {
+			_ = AppendLines(d.join(filepath.Dir(logRel(space))), []byte(set.Log)) // the log must not stop a revocation
 		}
 		if err := d.removeFile(rel); err != nil {
 			return err
@@ -71,14 +71,14 @@ func TakeDeferred(d *Dir, space string, apply func(Denial) error) error {
 	return err
 }
 
-// DeferredLines returns the lines of the log that wait with the denials in the folder of a space.
+// DeferredLines returns the log lines of the deferred revocation sets. folder is the folder of a space.
 func DeferredLines(folder string) (lines [][]byte) {
-	entries, _ := source.ReadDir(filepath.Join(folder, DenialsFolder)) // as a rule there is none
+	entries, _ := source.ReadDir(filepath.Join(folder, DenialsFolder)) // the folder usually does not exist
 	for _, e := range entries {
-		var denial Denial
+		var set Denial
 		text, _ := readRegular(filepath.Join(folder, DenialsFolder, e.Name()))
-		if isDenial(e.Name()) && json.Unmarshal(text, &denial) == nil {
-			lines = append(lines, []byte(denial.Log))
+		if isRevocationSet(e.Name()) && json.Unmarshal(text, &set) == nil {
+			lines = append(lines, []byte(set.Log))
 		}
 	}
 	return lines

@@ -50,20 +50,20 @@ func IsLocal(name string) bool {
 // Dir is an open space directory. Methods that write need one of its locks, except RecordIssued and AppendLog. Readers need no lock, because
 // files are replaced atomically.
 type Dir struct {
-	path     string // an absolute path
-	operator *jwt.OperatorClaims
-	rootAway bool  // see RootOffline
-	guest    guest // see Guest
-	system   *jwt.AccountClaims
-	loaded   [2]string         // the JWTs of operator and system
-	held     atomic.Bool       // see Lock
-	updating atomic.Bool       // see LockAccounts
-	listed   *files.Paths      // while updating, so that a folder is listed once for all new accounts
-	wider    map[string]string // see Widen
-	admitted *jwt.UserClaims   // see Admit
-	onWrite  func(rel string) error
-	agent    *Agent // nil until it is needed
-	cache    *Cache // nil unless it was opened through one
+	path           string // an absolute path
+	operator       *jwt.OperatorClaims
+	rootOffline    bool             // see RootOffline
+	external       externalOperator // see Guest
+	system         *jwt.AccountClaims
+	loaded         [2]string         // the JWTs of operator and system
+	locked         atomic.Bool       // see Lock
+	accountsLocked atomic.Bool       // see LockAccounts
+	listed         *files.Paths      // set while accountsLocked, so that a folder is listed once for all new accounts
+	extraPublish   map[string]string // see Widen
+	admittedUser   *jwt.UserClaims   // see Admit
+	onWrite        func(rel string) error
+	agent          *Agent // nil until it is needed
+	cache          *Cache // nil unless [Cache.Open] opened the directory
 }
 
 // Open opens a directory and checks that it is complete, signed by its operator, and private to this user, every seed included. It returns
@@ -79,7 +79,7 @@ func Open(path string) (*Dir, error) {
 
 const ignoreAll = "# This directory holds private keys.\n*\n"
 
-// hideFromGit writes a .gitignore, so that git does not stage the seeds. It leaves an existing one, or a read-only directory, alone.
+// hideFromGit writes a .gitignore, so that git does not stage the seeds. It does nothing if that file exists or the directory is read-only.
 func (d *Dir) hideFromGit() {
 	if there, err := d.exists(ignoreFile); !there && err == nil {
 		_ = files.Replace(d.join(ignoreFile), []byte(ignoreAll))
@@ -88,7 +88,7 @@ func (d *Dir) hideFromGit() {
 
 // OpenRecords is Open without the check of every seed file, for callers that only read records.
 func OpenRecords(path string) (*Dir, error) {
-	d, err := at(path)
+	d, err := dirAt(path)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func OpenRecords(path string) (*Dir, error) {
 	return d, nil
 }
 
-func at(path string) (*Dir, error) {
+func dirAt(path string) (*Dir, error) {
 	abs, err := filepath.Abs(path)
 	if err != nil {
 		return nil, fmt.Errorf("directory: %w", err)
@@ -117,12 +117,12 @@ func (d *Dir) Path() string { return d.path }
 // OperatorKey is the public key of the operator.
 func (d *Dir) OperatorKey() string { return d.operator.Subject }
 
-// SignerKey is the public key that signs accounts and backups. It is the operator's own, unless the root key is offline or somebody else's.
+// SignerKey is the public key that signs accounts and backups: the operator's root key, unless that key is offline or the operator is external.
 func (d *Dir) SignerKey() string {
 	if d.Guest() {
-		return d.guest.Signer
+		return d.external.Signer
 	}
-	if d.rootAway || len(d.operator.SigningKeys) > 0 && d.operator.Tags.Contains(replacingTag) { // the servers do not trust the new key yet
+	if d.rootOffline || len(d.operator.SigningKeys) > 0 && d.operator.Tags.Contains(replacingTag) { // the servers do not trust the new key yet
 		return d.operator.SigningKeys[0]
 	}
 	return d.operator.Subject
@@ -176,7 +176,7 @@ func badName(what, name string) error {
 	return fmt.Errorf("%s %q must have at most %d letters, digits, \"-\" and \"_\", and start with a letter or digit", what, name, maxName)
 }
 
-// load reads and checks operator.jwt and system.jwt. It changes nothing in d if they are as before.
+// load reads and checks operator.jwt and system.jwt. It changes nothing in d if both files are unchanged.
 func (d *Dir) load() error {
 	operator, err := d.readFile(operatorFile)
 	if errors.Is(err, ErrNotFound) {
@@ -197,11 +197,11 @@ func (d *Dir) load() error {
 	if !op.IsSelfSigned() {
 		return fmt.Errorf("%s is signed by %s, not by the operator %s itself", d.join(operatorFile), op.Issuer, op.Subject)
 	}
-	if d.guest, err = d.readGuest(); err != nil {
+	if d.external, err = d.readExternal(); err != nil {
 		return err
 	}
 	there, err := d.exists(keyPath(op.Subject))
-	d.operator, d.rootAway = op, len(op.SigningKeys) > 0 && !there && err == nil // whoever needs the seed reports the error
+	d.operator, d.rootOffline = op, len(op.SigningKeys) > 0 && !there && err == nil // a caller that needs the seed reports the error
 	if noSystem != nil {
 		return noSystem
 	}
@@ -230,7 +230,7 @@ func (d *Dir) decodeAccount(token string) (*jwt.AccountClaims, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !d.ofOperator(token, c) {
+	if !d.signedByOperator(token, c) {
 		return nil, fmt.Errorf("the JWT is signed by %s, not by the operator %s", c.Issuer, d.operator.Subject)
 	}
 	return c, nil

@@ -33,14 +33,14 @@ type Options struct {
 	MintSystem func(SystemIssuer) (map[string][]byte, error)
 	OnWrite    func(rel string) error // see [Dir.Observe]
 
-	offer Offer // see [Offer.In]
-	host  *Host // see [EnsureGuest]
+	offer    Offer // see [Offer.In]
+	external *Host // see [EnsureGuest]
 }
 
 // Ensure opens the directory at path, and reports whether it had to create it. It creates it if the path is missing, empty or left by a
 // killed run. It refuses a directory with unrelated files.
 func Ensure(ctx context.Context, path string, o Options) (d *Dir, made bool, err error) {
-	if d, err = at(path); err != nil {
+	if d, err = dirAt(path); err != nil {
 		return nil, false, err
 	}
 	d.onWrite = o.OnWrite
@@ -111,16 +111,16 @@ func (d *Dir) make(o Options) error {
 	if _, err := d.write(ignoreFile, []byte(ignoreAll)); err != nil {
 		return err
 	}
-	if err := d.remove("keys", "creds", systemFile, guestFile, agentFile); err != nil {
+	if err := d.remove("keys", "creds", systemFile, externalFile, agentFile); err != nil {
 		return err
 	}
 	if _, err := Accept(d, o.offer, false); err != nil {
 		return err
 	}
-	if o.host != nil {
-		return d.makeGuest(o)
+	if o.external != nil {
+		return d.makeExternal(o)
 	}
-	key, operator, err := d.draw(ForOperator, OperatorPurpose, o.Rand)
+	key, operator, err := d.generateKey(ForOperator, OperatorPurpose, o.Rand)
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (d *Dir) unmake(cause error) error {
 	if _, ok := errors.AsType[*stoppedError](cause); ok {
 		return cause
 	}
-	return errors.Join(cause, d.remove("keys", "creds", rescueFile, systemFile, guestFile, agentFile, ignoreFile, makingFile))
+	return errors.Join(cause, d.remove("keys", "creds", rescueFile, systemFile, externalFile, agentFile, ignoreFile, makingFile))
 }
 
 // makeSystem writes the system account and its credentials. It discards the seeds that could sign further system credentials.

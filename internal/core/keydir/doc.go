@@ -1,27 +1,28 @@
 // Package keydir owns the space directory: the keys and account JWTs of a broker, and the records of its spaces. Start in dir.go.
-// The package opens no NATS connection, takes time and randomness as arguments, and puts no seed or JWT into an error.
+// It must not log in to a server, push an account, compile permissions or touch the broker's stores; it only reads a server's INFO line and
+// resolver files. It takes time and randomness as arguments, and puts no seed or JWT into an error.
 //
 //	DIR/                                  mode 0700; every file below is 0600
 //	  operator.jwt                        the operator; written last, so it marks the directory as complete
 //	  system.jwt                          the system account; the seed of its signing key is not kept
 //	  creds/<name>.creds                  system credentials, minted with the directory, by renewals and by rotate system
-//	  rescue.creds                        a system credential that lasts for years, and may only push the system account and hear pushes
-//	  rescue.former                       the credential that did this before it
+//	  rescue.creds                        a system credential that lasts for years, and may only read and push the system account, and see pushes
+//	  rescue.former                       the credential that pushed the system account before rescue.creds was made
 //	  keys/keys/<O|A>/<2 chars>/<key>.nk  seeds; DIR/keys is a key store of nsc (NKEYS_PATH=DIR/keys)
 //	  spaces/<space>/space.yaml           contract, topology, settings, replicas
 //	  spaces/<space>/account.jwt          the first account of a space
 //	  spaces/<space>/account-<name>.jwt   its other accounts
 //	  spaces/<space>/account….jwt.merged  which claims of that account other programs wrote, and which of its JWTs were merged
 //	  spaces/<space>/callout.json         the public keys of its auth callout service
-//	  spaces/<space>/plane/, plane.sock   the keys and logins of its authority plane, and the socket of the one that runs
+//	  spaces/<space>/plane/, plane.sock   the keys and logins of its authority plane, and the socket of the running plane
 //	  spaces/<space>/revoked.json         how long each revocation is needed
-//	  spaces/<space>/denials/             revocations that wait for a lock or a lease
-//	  spaces/<space>/contract.json        which version in contracts/ it was last provisioned with, unless that is embedded
+//	  spaces/<space>/denials/             revocation sets that wait for a lock or a lease
+//	  spaces/<space>/contract.json        the version in contracts/ that the space was last provisioned with, unless it is built in
 //	  spaces/<space>/deployment.json      the commit that was last applied, and where credentials were delivered
 //	  spaces/<space>/origin.lock          lets a backup tell this directory from a copy
-//	  spaces/<space>/gap.json             the time whose records were lost, as by a restore
+//	  spaces/<space>/gap.json             the unrecorded period: a time whose records were lost, for example by a restore
 //	  spaces/<space>/creds/<name>.creds   credentials kept with the space
-//	  spaces/<space>/lockouts.jsonl       revocations in streams, which a restore repeats
+//	  spaces/<space>/lockouts.jsonl       KV revocations: they are stored in streams, so a restore must repeat them
 //	  spaces/<space>/log.jsonl            append-only log of each change, and of the doctor's result before it
 //	  servers.json                        the external servers that use these keys
 //	  server.conf                         a configuration that a stock nats-server runs unchanged
@@ -35,6 +36,6 @@
 //	                                      jetstream.lock is held, so that no stock nats-server can start
 //	  <program>_<pid>.ports               where a stock nats-server listens, with the mode of its umask; removed when it ends
 //
-// Every file is replaced atomically (file_atomic.go). A change of several files begins with a marker (….making) and ends with one commit
-// point, so the next run can redo a killed one. Other programs may push an account too, so its JWT is a three-way merge (merge.go).
+// Every file is replaced atomically (file.go). A change of several files begins with a marker (….making) and ends with one commit
+// point, so the next run can redo a killed run. Other programs may push an account too, so each new JWT is a three-way merge (merge.go).
 package keydir

@@ -56,7 +56,7 @@ func (d *Dir) mkdir(rel string) error {
 	return nil
 }
 
-// sweep removes the temporary files of a killed run. It skips the one for broker.json, which is written under the broker's lock instead.
+// sweep removes the temporary files of a killed run. It skips the temporary file of broker.json, which is written under the broker's lock.
 func (d *Dir) sweep() error {
 	var errs []error
 	for _, top := range []string{"", "keys", "creds", "spaces"} {
@@ -81,7 +81,7 @@ func isTemp(name string) bool {
 	return strings.HasPrefix(name, files.TmpPrefix) && strings.HasSuffix(name, files.TmpSuffix) && name != files.TmpPrefix+brokerFile+files.TmpSuffix
 }
 
-// readFile reads a file of the directory; one that is absent is ErrNotFound.
+// readFile reads a file of the directory. It returns ErrNotFound if the file does not exist.
 func (d *Dir) readFile(rel string) ([]byte, error) {
 	data, err := readRegular(d.join(rel))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -132,8 +132,8 @@ func (d *Dir) exists(rel string) (bool, error) {
 	return err == nil, err
 }
 
-// readNote decodes a JSON file, and reports whether it exists.
-func (d *Dir) readNote(rel string, into any) (bool, error) {
+// readJSON decodes a JSON file, and reports whether it exists.
+func (d *Dir) readJSON(rel string, into any) (bool, error) {
 	text, err := d.readFile(rel)
 	if err == nil {
 		text, err = source.Text(d.join(rel), text) // people edit servers.json
@@ -150,8 +150,8 @@ func (d *Dir) readNote(rel string, into any) (bool, error) {
 	return true, nil
 }
 
-func (d *Dir) writeNote(rel string, note any) error {
-	text, err := json.Marshal(note)
+func (d *Dir) writeJSON(rel string, value any) error {
+	text, err := json.Marshal(value)
 	if len(text) > maxFile { // a larger file could not be read back
 		err = fmt.Errorf("the file would have %d bytes, but the limit is %d", len(text), maxFile)
 	}

@@ -13,39 +13,39 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// A guest is a directory under an operator that somebody else runs (docs/adopt.md#add-a-space-under-your-operator). It has one of that
-// operator's keys, and one signing key of the system account. It keeps the seed of the latter, so that a renewal changes no JWT.
+// An external operator is an operator that cotalctl does not manage (docs/adopt.md#add-a-space-under-your-operator). A directory under it has one
+// key of the operator, and one signing key of the system account. It keeps that signing key's seed, so a renewal changes no account JWT.
 const (
-	guestFile   = "guest.json"
-	guestSchema = "cotalctl/guest/v1"
+	externalFile   = "guest.json"
+	externalSchema = "cotalctl/guest/v1"
 )
 
-type guest struct {
+type externalOperator struct {
 	Schema    string `json:"schema"`
 	Signer    string `json:"signer"`               // the operator's key that signs the accounts
 	SystemKey string `json:"system_key"`           // signs the files in creds/
-	FormerKey string `json:"former_key,omitempty"` // the one that SystemKey has replaced
+	FormerKey string `json:"former_key,omitempty"` // the key that SystemKey replaced
 
 	OtherKeys []string `json:"other_keys,omitempty"` // keys of the operator that its stored JWT lacks
 	Retired   []string `json:"retired,omitempty"`    // digests of the JWTs that servers may still have from before [ReplaceSigner]
 }
 
-// Host is what a guest gets from the operator.
+// Host contains the JWTs and keys that a directory gets from an external operator.
 type Host struct {
 	Operator  string        // the JWT that the servers trust
-	System    string        // the JWT of the system account, with SystemKey
+	System    string        // the JWT of the system account, which lists SystemKey
 	Signer    nkeys.KeyPair // a key of the operator
 	SystemKey nkeys.KeyPair
 }
 
-// Guest reports whether somebody else owns the operator and the system account.
-func (d *Dir) Guest() bool { return d.guest.Signer != "" }
+// Guest reports whether the directory is under an external operator, and so owns neither the operator nor the system account.
+func (d *Dir) Guest() bool { return d.external.Signer != "" }
 
-// GuestKey is a guest's signing key in the system account.
-func (d *Dir) GuestKey() string { return d.guest.SystemKey }
+// GuestKey is the directory's signing key in the system account of an external operator.
+func (d *Dir) GuestKey() string { return d.external.SystemKey }
 
 // FormerGuestKey is the key that [Dir.GuestKey] has replaced, or "".
-func (d *Dir) FormerGuestKey() string { return d.guest.FormerKey }
+func (d *Dir) FormerGuestKey() string { return d.external.FormerKey }
 
 // OperatorJWT is the JWT of the operator.
 func (d *Dir) OperatorJWT() string { return d.loaded[0] }
@@ -56,40 +56,40 @@ func OperatorOf(d *Dir) *jwt.OperatorClaims { return d.operator }
 // OperatorName is the name in the operator's JWT.
 func (d *Dir) OperatorName() string { return d.operator.Name }
 
-func (d *Dir) readGuest() (g guest, err error) {
-	there, err := d.readNote(guestFile, &g)
-	if err == nil && there && (g.Schema != guestSchema || !nkeys.IsValidPublicOperatorKey(g.Signer)) {
-		err = damaged(d.join(guestFile), errors.New("it names no key of an operator, or a newer cotalctl wrote it"))
+func (d *Dir) readExternal() (g externalOperator, err error) {
+	there, err := d.readJSON(externalFile, &g)
+	if err == nil && there && (g.Schema != externalSchema || !nkeys.IsValidPublicOperatorKey(g.Signer)) {
+		err = damaged(d.join(externalFile), errors.New("it names no key of an operator, or a newer cotalctl wrote it"))
 	}
 	return g, err
 }
 
-// EnsureGuest is [Ensure] for a directory that is to be a guest.
+// EnsureGuest is like [Ensure], but creates the directory under an external operator.
 func EnsureGuest(ctx context.Context, path string, h Host, o Options) (d *Dir, made bool, err error) {
-	o.host = &h
+	o.external = &h
 	return Ensure(ctx, path, o)
 }
 
-// makeGuest is the end of [Dir.make] for a guest.
-func (d *Dir) makeGuest(o Options) error {
-	system, err := jwt.DecodeAccountClaims(o.host.System)
+// makeExternal does the last steps of [Dir.make] for a directory under an external operator.
+func (d *Dir) makeExternal(o Options) error {
+	system, err := jwt.DecodeAccountClaims(o.external.System)
 	if err != nil {
 		return err
 	}
-	if err := d.writeSystemCreds(SystemIssuer{Account: system.Subject, Key: o.host.SystemKey}, o); err != nil {
+	if err := d.writeSystemCreds(SystemIssuer{Account: system.Subject, Key: o.external.SystemKey}, o); err != nil {
 		return err
 	}
-	if err := d.writeHost(*o.host); err != nil {
+	if err := d.writeExternal(*o.external); err != nil {
 		return err
 	}
-	_, err = d.write(operatorFile, []byte(o.host.Operator))
+	_, err = d.write(operatorFile, []byte(o.external.Operator))
 	return err
 }
 
-// Rejoin replaces a guest's key in the system account, and the credentials that it has signed.
+// Rejoin replaces the directory's signing key in an external operator's system account, and the credentials that the old key signed.
 func Rejoin(d *Dir, h Host, now time.Time, rand io.Reader) error {
 	old := d.GuestKey()
-	if err := d.writeHost(h); err != nil {
+	if err := d.writeExternal(h); err != nil {
 		return err
 	}
 	if _, err := d.write(operatorFile, []byte(h.Operator)); err != nil {
@@ -104,7 +104,7 @@ func Rejoin(d *Dir, h Host, now time.Time, rand io.Reader) error {
 	return d.DropSigningKey(old)
 }
 
-func (d *Dir) writeHost(h Host) error {
+func (d *Dir) writeExternal(h Host) error {
 	signer, errSigner := h.Signer.PublicKey()
 	systemKey, errSystem := h.SystemKey.PublicKey()
 	if err := errors.Join(errSigner, errSystem); err != nil {
@@ -116,16 +116,16 @@ func (d *Dir) writeHost(h Host) error {
 	if err := d.keepKey(h.SystemKey, systemKey); err != nil {
 		return err
 	}
-	next := guest{Schema: guestSchema, Signer: signer, SystemKey: systemKey, FormerKey: d.GuestKey(), OtherKeys: d.guest.OtherKeys,
-		Retired: d.guest.Retired}
-	if err := d.writeNote(guestFile, next); err != nil {
+	next := externalOperator{Schema: externalSchema, Signer: signer, SystemKey: systemKey, FormerKey: d.GuestKey(), OtherKeys: d.external.OtherKeys,
+		Retired: d.external.Retired}
+	if err := d.writeJSON(externalFile, next); err != nil {
 		return err
 	}
 	_, err := d.write(systemFile, []byte(h.System))
 	return err
 }
 
-// RenewGuest renews the system credentials that are due, in a directory under somebody else's operator. It needs no server.
+// RenewGuest renews the system credentials that are due, in a directory under an external operator. It needs no server.
 func (d *Dir) RenewGuest(now time.Time, rand io.Reader) error {
 	signer, err := d.key(d.GuestKey())
 	if err != nil {
@@ -144,7 +144,7 @@ func (d *Dir) RenewGuest(now time.Time, rand io.Reader) error {
 		if !creds || rel == rescueFile {
 			continue
 		}
-		users[rel].Pub.Allow.Add(d.wider[rel]) // it ignores ""
+		users[rel].Pub.Allow.Add(d.extraPublish[rel]) // Add ignores ""
 		if next[rel], err = mintLike(users[rel], signer, o); err != nil {
 			return err
 		}

@@ -13,34 +13,34 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// ofOperator reports whether a key of the operator has signed an account.
-func (d *Dir) ofOperator(token string, c *jwt.AccountClaims) bool {
-	return d.operator.DidSign(c) || slices.Contains(d.guest.OtherKeys, c.Issuer) || slices.Contains(d.guest.Retired, digest(token))
+// signedByOperator reports whether a key of the operator has signed an account.
+func (d *Dir) signedByOperator(token string, c *jwt.AccountClaims) bool {
+	return d.operator.DidSign(c) || slices.Contains(d.external.OtherKeys, c.Issuer) || slices.Contains(d.external.Retired, digest(token))
 }
 
-// LearnKeys lets a guest accept the signing keys that its operator has added, and reports whether any is new. Otherwise a push would drop
-// what the operator's owner has signed with one, such as a revocation. [KeepKeys] stores them.
+// LearnKeys makes the directory accept the signing keys that its external operator has added, and reports whether any key is new. Otherwise a push
+// would drop a change that was signed with such a key, such as a revocation. [KeepKeys] stores the keys.
 func LearnKeys(d *Dir, op *jwt.OperatorClaims) bool {
 	if !d.Guest() || op.Subject != d.OperatorKey() {
 		return false
 	}
-	had := len(d.guest.OtherKeys)
-	d.guest.OtherKeys = sorted.Set(d.guest.OtherKeys, slices.DeleteFunc(slices.Clone(op.SigningKeys), d.operator.SigningKeys.Contains))
-	return len(d.guest.OtherKeys) > had
+	had := len(d.external.OtherKeys)
+	d.external.OtherKeys = sorted.Set(d.external.OtherKeys, slices.DeleteFunc(slices.Clone(op.SigningKeys), d.operator.SigningKeys.Contains))
+	return len(d.external.OtherKeys) > had
 }
 
-// KeepKeys stores what [LearnKeys] has learned.
-func KeepKeys(d *Dir) error { return d.writeNote(guestFile, d.guest) }
+// KeepKeys stores the keys that [LearnKeys] has added.
+func KeepKeys(d *Dir) error { return d.writeJSON(externalFile, d.external) }
 
-// ReplaceSigner signs a guest's accounts with another key of its operator, whose current JWT is given. Until its last write the directory
-// accepts the old keys too, and names the old one as its signer, so that the next run finishes a killed one. Afterwards it accepts from
-// an old key only its own JWTs and those in held, which the servers have now.
-func ReplaceSigner(d *Dir, operator string, key nkeys.KeyPair, held []string, now time.Time) error {
+// ReplaceSigner signs the accounts with another key of the external operator, whose current JWT is operator. Until the last write, the directory
+// still accepts the old keys and names the old signer, so the next run can finish a killed run. Afterwards, the directory accepts a JWT that an old
+// key signed only if it is one of the directory's own JWTs or is in serverJWTs.
+func ReplaceSigner(d *Dir, operator string, key nkeys.KeyPair, serverJWTs []string, now time.Time) error {
 	public, err := key.PublicKey()
 	if err != nil {
 		return err
 	}
-	held = slice.Filter(held, func(token string) bool {
+	serverJWTs = slice.Filter(serverJWTs, func(token string) bool {
 		_, err := d.decodeAccount(token)
 		return err == nil
 	})
@@ -48,16 +48,16 @@ func ReplaceSigner(d *Dir, operator string, key nkeys.KeyPair, held []string, no
 	if err != nil {
 		return err
 	}
-	retired := append(slice.Map(held, digest), digest(d.System().JWT))
+	retired := append(slice.Map(serverJWTs, digest), digest(d.System().JWT))
 	for _, a := range accounts {
-		retired = append(retired, slice.Map(a.follow(nil).Seen, func(s seenJWT) string { return s.SHA256 })...)
+		retired = append(retired, slice.Map(a.nextState(nil).Seen, func(s seenJWT) string { return s.SHA256 })...)
 	}
-	d.guest.Retired = sorted.Set(retired)
-	writes, err := d.signAll(key, time.Unix(max(now.Unix(), newest(held...)+1), 0), nil)
+	d.external.Retired = sorted.Set(retired)
+	writes, err := d.signAll(key, time.Unix(max(now.Unix(), lastIssued(serverJWTs...)+1), 0), nil)
 	if err != nil {
 		return err
 	}
-	d.guest.OtherKeys = sorted.Set(d.guest.OtherKeys, d.operator.SigningKeys, []string{d.guest.Signer, public})
+	d.external.OtherKeys = sorted.Set(d.external.OtherKeys, d.operator.SigningKeys, []string{d.external.Signer, public})
 	if err := cmp.Or(d.keepKey(key, public), KeepKeys(d)); err != nil {
 		return err
 	}
@@ -69,8 +69,8 @@ func ReplaceSigner(d *Dir, operator string, key nkeys.KeyPair, held []string, no
 	if _, err := d.write(operatorFile, []byte(operator)); err != nil {
 		return err
 	}
-	d.guest.Signer = public
-	d.guest.OtherKeys = nil
+	d.external.Signer = public
+	d.external.OtherKeys = nil
 	if err := KeepKeys(d); err != nil {
 		return err
 	}

@@ -30,11 +30,11 @@ type Issued struct {
 	Tags     []string `json:"tags"`
 	IssuedAt int64    `json:"issued_at"`         // Unix seconds
 	Expires  int64    `json:"expires"`           // Unix seconds
-	Fetched  bool     `json:"fetched,omitempty"` // its user gets another when this one is refused: with a secret, or by minting it
+	Fetched  bool     `json:"fetched,omitempty"` // if it is refused, its user gets a new credential: with a secret, or by minting
 
-	// For a credential that carries the permissions of a contract: its stored version or its built-in name.
+	// Contract is the stored version or built-in name of the contract whose permissions the credential carries, if any.
 	Contract string         `json:"contract,omitempty"`
-	Values   map[string]any `json:"values,omitempty"` // the parameters of a minted one
+	Values   map[string]any `json:"values,omitempty"` // the parameters of a minted credential
 	Placed   string         `json:"placed,omitempty"` // the account that mint was asked for
 
 	KeyReused bool `json:"-"` // the user key existed before; only RecordIssued reads this
@@ -91,7 +91,7 @@ func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 	return d.dropIssued(space, func(_ string, expires int64) bool { return expires < now.Unix() })
 }
 
-// RewriteIssued replaces each record of a minted credential to which edit gives another profile.
+// RewriteIssued calls edit with the record of each minted credential, and stores the result if edit changed the profile.
 func RewriteIssued(d *Dir, space string, edit func(Issued) Issued) error {
 	names, err := d.list(issuedRel(space))
 	for _, name := range names {
@@ -100,9 +100,9 @@ func RewriteIssued(d *Dir, space string, edit func(Issued) Issued) error {
 		}
 		var i Issued
 		rel := filepath.Join(issuedRel(space), name)
-		there, err := d.readNote(rel, &i)
+		there, err := d.readJSON(rel, &i)
 		if next := edit(i); there && err == nil && next.Profile != i.Profile {
-			err = d.writeNote(rel, next)
+			err = d.writeJSON(rel, next)
 		}
 		if err != nil {
 			return err
@@ -111,8 +111,7 @@ func RewriteIssued(d *Dir, space string, edit func(Issued) Issued) error {
 	return err
 }
 
-// DropEarlier deletes each user's records that expire before the one in kept. They belong to credentials that a killed run never handed
-// out.
+// DropEarlier deletes each user's records that expire before the user's record in kept. A killed run never handed out those credentials.
 func (d *Dir) DropEarlier(space string, kept []Issued) error {
 	last := map[string]int64{}
 	for _, i := range kept {
@@ -147,7 +146,7 @@ func issuedName(file string) (expires int64, ok bool) {
 	return expires, err == nil
 }
 
-// Issued returns the records of a space's unexpired credentials: first the roster's, then the others by expiry and user.
+// Issued returns the records of a space's unexpired credentials: first the listed users' records, then the others by expiry and user.
 func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 	if err := checkName("space", space); err != nil {
 		return nil, err
@@ -156,11 +155,11 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 	if err != nil {
 		return nil, err
 	}
-	roster, err := d.Roster(space)
+	listedUsers, err := d.Roster(space)
 	if err != nil {
 		return nil, err
 	}
-	out := append([]Issued{}, slices.DeleteFunc(roster.Records(), func(i Issued) bool { return i.Expires < now.Unix() })...)
+	out := append([]Issued{}, slices.DeleteFunc(listedUsers.Records(), func(i Issued) bool { return i.Expires < now.Unix() })...)
 	for _, n := range names {
 		expires, ok := issuedName(n)
 		if !ok || expires < now.Unix() {
@@ -168,7 +167,7 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 		}
 		rel := filepath.Join(issuedRel(space), n)
 		var i Issued
-		there, err := d.readNote(rel, &i)
+		there, err := d.readJSON(rel, &i)
 		if err != nil {
 			return nil, err
 		}

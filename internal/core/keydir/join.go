@@ -18,21 +18,21 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// A restore into a directory that has the space meets two versions of each file. One side leads: its accounts and its policy come into force.
+// If the directory already has the space, a restore has two versions of each file. The side whose accounts and policy apply is the winner.
 
-// The rules of a [Kind].
+// The rules of a [Kind]: what a restore does with the two versions of a file.
 const (
-	Stays   = "stays"   // it is about the directory, so no backup brings it
-	Follows = "follows" // it belongs to one version, so the leader decides, even by lacking it
-	Either  = "either"  // the leader's, or else that of the other side
-	Joined  = "joined"  // the entries of both
+	Stays   = "stays"   // the file belongs to the directory, and is never taken from a backup
+	Follows = "follows" // use the winner's file; if the winner has none, remove the file
+	Either  = "either"  // use the winner's file; if the winner has none, use the other side's file
+	Joined  = "joined"  // combine the entries of both files
 )
 
-// Kind is a kind of file in the folder of a space, with the rule of a restore.
+// Kind is a kind of file in the folder of a space, and the rule by which a restore treats such a file.
 type Kind struct {
-	Pattern string // for the first part of the path
+	Pattern string // matches the first element of the path
 	Rule    string
-	join    func(leader, other []byte, now time.Time) ([]byte, error)
+	join    func(winner, other []byte, now time.Time) ([]byte, error)
 }
 
 var kinds = []Kind{
@@ -59,17 +59,17 @@ var kinds = []Kind{
 	{"plane", Either, nil},
 
 	{"account*.jwt", Joined, nil}, // by unpackAccount
-	{"account*.jwt" + mergedSuffix, Joined, decoded(joinSeen)},
-	{"account*.jwt.covered", Joined, decoded(joinTimes)},
-	{revokedFile, Joined, decoded(joinTimes)},
-	{rosterFile, Joined, decoded(joinRosters)},
-	{"gap.json", Joined, decoded(joinGaps)},
-	{"lockouts.jsonl", Joined, joinLockouts},
-	{"callout-logins.json", Joined, decoded(joinRevokedNames)},
-	{"deployment.json", Joined, decoded(joinFolders)},
+	{"account*.jwt" + mergedSuffix, Joined, joinJSON(joinSeen)},
+	{"account*.jwt.covered", Joined, joinJSON(joinTimes)},
+	{revokedFile, Joined, joinJSON(joinTimes)},
+	{listedUsersFile, Joined, joinJSON(joinListedUsers)},
+	{"gap.json", Joined, joinJSON(joinUnrecordedPeriods)},
+	{"lockouts.jsonl", Joined, joinKVRevocations},
+	{"callout-logins.json", Joined, joinJSON(joinRevokedNames)},
+	{"deployment.json", Joined, joinJSON(joinFolders)},
 }
 
-// KindOf returns the kind of a file, by its path in the folder of a space. One that somebody else has put there has no pattern.
+// KindOf returns the kind of a file, given its path in the folder of a space. For an unknown file, the result has no Pattern.
 func KindOf(name string) Kind {
 	first, _, _ := strings.Cut(name, "/")
 	for _, k := range kinds {
@@ -81,11 +81,11 @@ func KindOf(name string) Kind {
 }
 
 // joinFiles returns the files of a space after a restore.
-func joinFiles(leader, other map[string][]byte, now time.Time) (map[string][]byte, error) {
-	out := maps.Clone(leader)
+func joinFiles(winner, other map[string][]byte, now time.Time) (map[string][]byte, error) {
+	out := maps.Clone(winner)
 	for _, name := range sorted.Keys(other) {
 		kind := KindOf(name)
-		switch text, inBoth := leader[name]; {
+		switch text, inBoth := winner[name]; {
 		case !inBoth && kind.Rule != Follows:
 			out[name] = other[name]
 		case inBoth && kind.join != nil && !bytes.Equal(text, other[name]):
@@ -105,10 +105,10 @@ func (b *Bundle) CheckJoin(other *Bundle, now time.Time) error {
 	return err
 }
 
-func decoded[T any](join func(leader *T, other T, now time.Time) error) func(leader, other []byte, now time.Time) ([]byte, error) {
-	return func(leader, other []byte, now time.Time) ([]byte, error) {
+func joinJSON[T any](join func(winner *T, other T, now time.Time) error) func(winner, other []byte, now time.Time) ([]byte, error) {
+	return func(winner, other []byte, now time.Time) ([]byte, error) {
 		var a, b T
-		if err := cmp.Or(json.Unmarshal(leader, &a), json.Unmarshal(other, &b)); err != nil {
+		if err := cmp.Or(json.Unmarshal(winner, &a), json.Unmarshal(other, &b)); err != nil {
 			return nil, err
 		}
 		if err := join(&a, b, now); err != nil {
@@ -118,65 +118,65 @@ func decoded[T any](join func(leader *T, other T, now time.Time) error) func(lea
 	}
 }
 
-// joinSeen keeps a JWT of the other side, which a server may have, from counting as another program's.
-func joinSeen(leader *mergeNote, other mergeNote, _ time.Time) error {
+// joinSeen marks the other side's JWTs as seen. A server may still have such a JWT, which must not count as another program's change.
+func joinSeen(winner *mergeRecord, other mergeRecord, _ time.Time) error {
 	for _, seen := range other.Seen {
-		leader.Seen = slice.AppendNew(leader.Seen, seen)
+		winner.Seen = slice.AppendNew(winner.Seen, seen)
 	}
-	slices.SortStableFunc(leader.Seen, func(a, b seenJWT) int { return cmp.Compare(a.Issued, b.Issued) })
+	slices.SortStableFunc(winner.Seen, func(a, b seenJWT) int { return cmp.Compare(a.Issued, b.Issued) })
 	return nil
 }
 
-func joinTimes(leader *map[string]int64, other map[string]int64, _ time.Time) error {
+func joinTimes(winner *map[string]int64, other map[string]int64, _ time.Time) error {
 	all := map[string]int64{}
-	maps.Copy(all, *leader)
+	maps.Copy(all, *winner)
 	for user, at := range other {
 		all[user] = max(all[user], at)
 	}
-	*leader = all
+	*winner = all
 	return nil
 }
 
-func joinGaps(leader *Gap, other Gap, now time.Time) error {
-	if other.Open(now) && (!leader.Open(now) || other.From < leader.From) {
-		leader.From = other.From
+func joinUnrecordedPeriods(winner *Gap, other Gap, now time.Time) error {
+	if other.Open(now) && (!winner.Open(now) || other.From < winner.From) {
+		winner.From = other.From
 	}
-	leader.To = max(leader.To, other.To)
-	leader.Until = max(leader.Until, other.Until)
-	leader.Ended = max(leader.Ended, other.Ended)
+	winner.To = max(winner.To, other.To)
+	winner.Until = max(winner.Until, other.Until)
+	winner.Ended = max(winner.Ended, other.Ended)
 	return nil
 }
 
-// joinLockouts puts the lines of the other side first, so that its marks of a restore do not settle the leader's.
-func joinLockouts(leader, other []byte, _ time.Time) ([]byte, error) {
-	known := slice.Group(strings.Split(string(leader), "\n"), strings.TrimSpace)
+// joinKVRevocations puts the other side's lines first, so that its [Repeated] lines do not mark the winner's revocations as repeated.
+func joinKVRevocations(winner, other []byte, _ time.Time) ([]byte, error) {
+	known := slice.Group(strings.Split(string(winner), "\n"), strings.TrimSpace)
 	var more []byte
 	for line := range strings.Lines(string(other)) {
 		if line = strings.TrimSpace(line); known[line] == nil {
 			more = append(more, line+"\n"...)
 		}
 	}
-	return append(more, leader...), nil
+	return append(more, winner...), nil
 }
 
-func joinRevokedNames(leader *map[string]any, other map[string]any, _ time.Time) error {
+func joinRevokedNames(winner *map[string]any, other map[string]any, _ time.Time) error {
 	names := func(record map[string]any) []string {
 		list, _ := record["revoked"].([]any)
 		return slice.Map(list, func(name any) string { return fmt.Sprint(name) })
 	}
-	if *leader != nil && len(names(other)) > 0 {
-		(*leader)["revoked"] = sorted.Set(names(*leader), names(other))
+	if *winner != nil && len(names(other)) > 0 {
+		(*winner)["revoked"] = sorted.Set(names(*winner), names(other))
 	}
 	return nil
 }
 
-// joinFolders keeps the leader's commit, and adds the folders that only the other side has delivered to.
-func joinFolders(leader *map[string]json.RawMessage, other map[string]json.RawMessage, _ time.Time) error {
-	if *leader == nil || other["folders"] == nil {
+// joinFolders joins deployment.json. It keeps the winner's commit, and adds the folders that only the other side delivered credentials to.
+func joinFolders(winner *map[string]json.RawMessage, other map[string]json.RawMessage, _ time.Time) error {
+	if *winner == nil || other["folders"] == nil {
 		return nil
 	}
 	var folders, more []map[string]string
-	_ = json.Unmarshal((*leader)["folders"], &folders) // it may have none
+	_ = json.Unmarshal((*winner)["folders"], &folders) // the winner may have no folders
 	if err := json.Unmarshal(other["folders"], &more); err != nil {
 		return err
 	}
@@ -186,79 +186,79 @@ func joinFolders(leader *map[string]json.RawMessage, other map[string]json.RawMe
 		}
 	}
 	var err error
-	(*leader)["folders"], err = json.Marshal(folders)
+	(*winner)["folders"], err = json.Marshal(folders)
 	return err
 }
 
-// joinRosters keeps every unexpired credential on record, so that the removal of a user revokes those of both sides.
-func joinRosters(leader *Roster, other Roster, now time.Time) error {
-	if !leader.complete() || !other.complete() {
+// joinListedUsers keeps the record of every unexpired credential, so that removing a user revokes the credentials from both sides.
+func joinListedUsers(winner *Roster, other Roster, now time.Time) error {
+	if !winner.complete() || !other.complete() {
 		return errIncomplete
 	}
-	known := latestOf(leader.Records())
-	isNews := func(i Issued) bool { return !known.covers(i) && !i.Expired(now) }
-	endedHere := leader.hasEnded()
-	endedThere := other.hasEnded()
+	known := issueTimesOf(winner.Records())
+	isUnrecorded := func(i Issued) bool { return !known.covers(i) && !i.Expired(now) }
+	revokedByWinner := winner.revocationCheck()
+	revokedByOther := other.revocationCheck()
 	byKey := map[string]*Member{} // a profile may have been renamed
-	for _, m := range sorted.Values(leader.Users) {
+	for _, m := range sorted.Values(winner.Users) {
 		byKey[m.Newest().User] = m
 	}
 	for _, name := range sorted.Keys(other.Users) {
 		theirs := other.Users[name]
 		newest := theirs.Newest()
-		switch own := cmp.Or(leader.Users[name], byKey[newest.User]); {
-		case own == nil && theirs.Revoked: // the mark outlasts a removal, so that the user stays out if it is listed again
-			leader.Users[name] = theirs
-		case endedHere(newest):
-			leader.Ended = append(leader.Ended, slice.Filter(theirs.Issued, isNews)...)
-		case own == nil && isNews(newest):
-			leader.Users[name] = theirs
+		switch own := cmp.Or(winner.Users[name], byKey[newest.User]); {
+		case own == nil && theirs.Revoked: // keep Revoked after a removal, so the user stays revoked if it is listed again
+			winner.Users[name] = theirs
+		case revokedByWinner(newest):
+			winner.Ended = append(winner.Ended, slice.Filter(theirs.Issued, isUnrecorded)...)
+		case own == nil && isUnrecorded(newest):
+			winner.Users[name] = theirs
 		case own == nil:
-		case leader.Users[name] != nil && endedThere(own.Newest()): // the other side has replaced it
-			leader.End(name)
-			leader.Users[name] = theirs
+		case winner.Users[name] != nil && revokedByOther(own.Newest()): // the other side has replaced the winner's credential
+			winner.End(name)
+			winner.Users[name] = theirs
 		default:
 			own.Revoked = own.Revoked || theirs.Revoked && !newest.Expired(now)
 			own.Removed = own.Removed && (theirs.Removed || !theirs.Revoked)
 			current := own.Newest()
-			for _, i := range append(slice.Filter(theirs.Issued, isNews), current) {
+			for _, i := range append(slice.Filter(theirs.Issued, isUnrecorded), current) {
 				own.Add(i)
 			}
 		}
 	}
-	for name, own := range leader.Users {
-		if other.Users[name] == nil && !own.Revoked && endedThere(own.Newest()) {
+	for name, own := range winner.Users {
+		if other.Users[name] == nil && !own.Revoked && revokedByOther(own.Newest()) {
 			own.Revoked = true
 			own.Removed = true
 		}
 	}
-	leader.Ended = append(leader.Ended, slice.Filter(other.Ended, isNews)...)
+	winner.Ended = append(winner.Ended, slice.Filter(other.Ended, isUnrecorded)...)
 	return nil
 }
 
-// hasEnded returns whether the roster has ended a credential, or its key for good: the other side may have renewed that since.
-func (r *Roster) hasEnded() func(Issued) bool {
-	ended := latestOf(r.Ended)
-	spent := slice.Group(r.Ended, func(i Issued) string { return i.User })
+// revocationCheck returns a test for whether r revoked a credential. An abandoned key counts too: the other side may have renewed its credential.
+func (r *Roster) revocationCheck() func(Issued) bool {
+	revoked := issueTimesOf(r.Ended)
+	abandonedKeys := slice.Group(r.Ended, func(i Issued) string { return i.User })
 	for _, m := range r.Users {
-		delete(spent, m.Newest().User)
+		delete(abandonedKeys, m.Newest().User)
 	}
-	return func(i Issued) bool { return ended.covers(i) || spent[i.User] != nil }
+	return func(i Issued) bool { return revoked.covers(i) || abandonedKeys[i.User] != nil }
 }
 
-// overdue returns the revocations that an account lacks for a joined roster. One side may have renewed a user whom the other has revoked.
-func (r *Roster) overdue(c *jwt.AccountClaims) jwt.RevocationList {
-	ended := slice.Filter(r.Ended, func(i Issued) bool { return r.Leaving[i.Name] == nil })
+// missingRevocations returns the revocations that an account lacks after a join: one side may have renewed a user that the other side revoked.
+func (r *Roster) missingRevocations(c *jwt.AccountClaims) jwt.RevocationList {
+	revoked := slice.Filter(r.Ended, func(i Issued) bool { return r.Leaving[i.Name] == nil })
 	for _, m := range sorted.Values(r.Users) {
 		if m.Revoked {
-			ended = append(ended, m.Issued...)
+			revoked = append(revoked, m.Issued...)
 		}
 	}
-	due := jwt.RevocationList{}
-	for _, i := range ended {
+	missing := jwt.RevocationList{}
+	for _, i := range revoked {
 		if at := time.Unix(i.IssuedAt, 0); c.SigningKeys.Contains(i.Issuer) && !c.Revocations.IsRevoked(i.User, at) {
-			due.Revoke(i.User, at)
+			missing.Revoke(i.User, at)
 		}
 	}
-	return due
+	return missing
 }

@@ -38,8 +38,8 @@ func newKey(kind nkeys.PrefixByte, rand io.Reader) (nkeys.KeyPair, string, error
 
 // keepKey writes the seed of a key, or the reference to a key in an agent.
 func (d *Dir) keepKey(key nkeys.KeyPair, public string) error {
-	if held, is := key.(*signer.Key); is {
-		return d.keepReference(held, public)
+	if agentKey, is := key.(*signer.Key); is {
+		return d.keepReference(agentKey, public)
 	}
 	seed, err := key.Seed() // seed is not a copy: wiping the key clears it
 	if err != nil {
@@ -49,8 +49,8 @@ func (d *Dir) keepKey(key nkeys.KeyPair, public string) error {
 	return err
 }
 
-// key reads the seed of a public key, or its reference. It returns ErrNotFound for a missing file, and refuses a file that other users can read or that has
-// another key's seed.
+// key reads the seed of a public key, or the reference to a key in an agent. It returns ErrNotFound for a missing file, and refuses a file that
+// other users can read or that has another key's seed.
 func (d *Dir) key(public string) (nkeys.KeyPair, error) {
 	if !nkeys.IsValidPublicKey(public) {
 		return nil, fmt.Errorf("%q is not a public nkey", public)
@@ -65,11 +65,11 @@ func (d *Dir) key(public string) (nkeys.KeyPair, error) {
 	}
 	defer clear(seed)
 	if signer.IsReference(seed) {
-		held, err := signer.Referenced(seed, public)
+		agentKey, err := signer.Referenced(seed, public)
 		if err != nil {
 			return nil, damaged(d.join(rel), err)
 		}
-		return held, nil
+		return agentKey, nil
 	}
 	key, err := nkeys.FromSeed(bytes.TrimSpace(seed))
 	if err != nil {
@@ -152,7 +152,7 @@ func (d *Dir) KeepSigningKey(key nkeys.KeyPair) error {
 	return d.keepKey(key, public)
 }
 
-// DropSigningKey removes the seed of a key; an absent one is fine.
+// DropSigningKey removes the seed of a key. A missing seed is not an error.
 func (d *Dir) DropSigningKey(public string) error {
 	if !nkeys.IsValidPublicAccountKey(public) {
 		return fmt.Errorf("signing key %q is not a public account key", public)

@@ -14,10 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// originFile is an empty file of a space. A backup has its [files.Stamp] under the same name, and so knows its directory from a copy of it.
+// originFile is an empty file in a space. A backup stores the file's [files.Stamp], to tell the original directory from a copy.
 const originFile = "origin.lock"
 
-// Stamp notes in a bundle which directory it comes from.
+// Stamp records in a bundle which directory the bundle comes from.
 func Stamp(d *Dir, space string, b *Bundle) error {
 	path := d.join(filepath.Join("spaces", space, originFile))
 	if files.Stamp(path) == "" {
@@ -31,21 +31,21 @@ func Stamp(d *Dir, space string, b *Bundle) error {
 
 const sharedStamp = "shared"
 
-// StampShared is [Stamp] for a shared state, of which each run has another copy.
+// StampShared is like [Stamp] for a shared state. The stamp is a constant, because each run works on a new copy of the state.
 func StampShared(b *Bundle) { b.Files[originFile] = []byte(sharedStamp) }
 
-// Lineage says how the version of a space in a directory relates to that in a backup.
+// Lineage says how a directory's version of a space relates to a backup's version.
 type Lineage struct {
-	Own *Bundle // the directory's
+	Own *Bundle // the directory's version
 
 	Ahead, Behind bool // the directory has a revision of an account that the backup lacks, and the reverse
 	Lacks         bool // the backup has a credential or a revocation that the directory lacks
-	Copy          bool // another directory has made the backup
-	OfShared      bool // a shared state has made it
-	Unstamped     bool // the backup does not say which
+	Copy          bool // another directory made the backup
+	OfShared      bool // a shared state made the backup
+	Unstamped     bool // the backup does not say where it was made
 }
 
-// Compare returns the lineage of a space that the directory has.
+// Compare compares a space that the directory has with the backup b.
 func Compare(d *Dir, space string, b *Bundle, now time.Time) (l Lineage, err error) {
 	if l.Own, err = d.bundle(space); err != nil {
 		return l, err
@@ -56,20 +56,20 @@ func Compare(d *Dir, space string, b *Bundle, now time.Time) (l Lineage, err err
 	l.Unstamped = stamp == ""
 	l.OfShared = stamp == sharedStamp
 	l.Copy = !l.Unstamped && !l.OfShared && stamp != files.Stamp(d.join(filepath.Join("spaces", space, originFile)))
-	known := latestOf(l.Own.Credentials(now))
+	known := issueTimesOf(l.Own.Credentials(now))
 	l.Lacks = slices.ContainsFunc(b.Credentials(now), func(i Issued) bool { return !known.covers(i) })
 	for id, token := range b.Accounts {
-		l.Lacks = l.Lacks || newest(token) > newest(l.Own.Accounts[id])
+		l.Lacks = l.Lacks || lastIssued(token) > lastIssued(l.Own.Accounts[id])
 	}
 	return l, nil
 }
 
 func (b *Bundle) stateOf(id string) (state mergeState) {
-	_ = json.Unmarshal(b.Files[filepath.Base(mergedRel("", id))], &state) // without it, no earlier revision is known
+	_ = json.Unmarshal(b.Files[filepath.Base(mergedRel("", id))], &state) // without this file, no earlier revision is known
 	return state
 }
 
-// hasRevisionBeyond reports whether b has an account, or a revision of one, that other has never had.
+// hasRevisionBeyond reports whether b has an account, or a revision of an account, that other has never had.
 func (b *Bundle) hasRevisionBeyond(other *Bundle) bool {
 	for id, token := range b.Accounts {
 		tag := revisionOf(token)
@@ -82,11 +82,11 @@ func (b *Bundle) hasRevisionBeyond(other *Bundle) bool {
 	return false
 }
 
-// Credentials returns the records of unexpired credentials, as far as they can be read.
+// Credentials returns the records of unexpired credentials. It skips records that it cannot read.
 func (b *Bundle) Credentials(now time.Time) (all []Issued) {
-	var roster Roster
-	if json.Unmarshal(b.Files[rosterFile], &roster) == nil && roster.complete() {
-		all = roster.Records()
+	var listedUsers Roster
+	if json.Unmarshal(b.Files[listedUsersFile], &listedUsers) == nil && listedUsers.complete() {
+		all = listedUsers.Records()
 	}
 	for _, text := range sorted.Values(b.Issued) {
 		var i Issued
@@ -110,7 +110,7 @@ func (b *Bundle) Signers() map[string]bool {
 	return keys
 }
 
-// Revives returns a signing key of its own that b trusts although other has removed it, or "".
+// Revives returns a signing key that b trusts although other has removed it, or "". It ignores keys that other programs added to b.
 func (b *Bundle) Revives(other *Bundle) string {
 	trusted := b.Signers()
 	for _, id := range sorted.Keys(b.Accounts) {
@@ -130,11 +130,11 @@ func (b *Bundle) SameText(other *Bundle) bool {
 	return same(filepath.Base(PolicyFile(""))) && same(contractsFile)
 }
 
-// latest has the time of the latest credential of each user and signing key.
-type latest map[[2]string]int64
+// issueTimes maps a user key and a signing key to the issue time of their latest credential.
+type issueTimes map[[2]string]int64
 
-func latestOf(records []Issued) latest {
-	l := latest{}
+func issueTimesOf(records []Issued) issueTimes {
+	l := issueTimes{}
 	for _, i := range records {
 		key := [2]string{i.User, i.Issuer}
 		l[key] = max(l[key], i.IssuedAt)
@@ -142,7 +142,7 @@ func latestOf(records []Issued) latest {
 	return l
 }
 
-func (l latest) covers(i Issued) bool {
+func (l issueTimes) covers(i Issued) bool {
 	at, known := l[[2]string{i.User, i.Issuer}]
 	return known && at >= i.IssuedAt
 }

@@ -12,28 +12,28 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 )
 
-// Lock takes the lock that a command holds from its plan to its end; it waits until ctx ends. Only one Lock of one Dir is held at a time. The
-// returned function releases it and may be called more than once.
+// Lock takes the lock that a command holds from planning until it exits, and waits for it until ctx ends. Only one Lock of one Dir is held at a
+// time. The returned function releases the lock and may be called more than once.
 func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
 	release, err := d.Pause(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.sweepAlone(); err != nil {
+	if err := d.sweepIfIdle(); err != nil {
 		release()
 		return nil, fmt.Errorf("leftovers: %w", err)
 	}
-	d.held.Store(true)
-	return sync.OnceFunc(func() { d.held.Store(false); release() }), nil
+	d.locked.Store(true)
+	return sync.OnceFunc(func() { d.locked.Store(false); release() }), nil
 }
 
-// sweepAlone leaves the temporary files for the next command if a revocation may be writing one.
-func (d *Dir) sweepAlone() error {
+// sweepIfIdle removes the temporary files of a killed run. If a revocation may be writing such a file, it leaves them for the next command.
+func (d *Dir) sweepIfIdle() error {
 	made, err := d.exists(operatorFile)
 	if err != nil {
 		return err
 	}
-	if !made { // no revocation can have opened it
+	if !made { // no revocation can have opened the directory
 		return d.sweep()
 	}
 	if err := regular(d.join(accountsLock)); err != nil {
@@ -49,13 +49,13 @@ func (d *Dir) sweepAlone() error {
 	return d.sweep()
 }
 
-// Pause is [Dir.Lock] for a caller that only needs others not to edit. It leaves temporary files alone, which may be those of a mint.
-func (d *Dir) Pause(ctx context.Context) (release func(), err error) { return d.take(ctx, lockFile) }
+// Pause is like [Dir.Lock] for a caller that only needs to stop other commands from editing. It keeps temporary files, which a mint may be writing.
+func (d *Dir) Pause(ctx context.Context) (release func(), err error) { return d.acquire(ctx, lockFile) }
 
-// LockAccounts takes the lock for the files that a revocation writes: accounts, rosters, revoked.json, gap.json, servers.json and
-// server.conf. A revocation takes no other, so its holder must not wait for a server or a person. It reads the system account again.
+// LockAccounts locks the files that a revocation writes: accounts, users.json, revoked.json, gap.json, servers.json and server.conf. A revocation
+// takes only this lock, so the holder must not wait for a server or a person. It also reads the system account again.
 func (d *Dir) LockAccounts(ctx context.Context) (unlock func(), err error) {
-	release, err := d.take(ctx, accountsLock)
+	release, err := d.acquire(ctx, accountsLock)
 	if err != nil {
 		return nil, err
 	}
@@ -63,32 +63,32 @@ func (d *Dir) LockAccounts(ctx context.Context) (unlock func(), err error) {
 		release()
 		return nil, err
 	}
-	d.updating.Store(true)
+	d.accountsLocked.Store(true)
 	d.listed = new(files.Paths)
 	return func() {
 		d.listed = nil
-		d.updating.Store(false)
+		d.accountsLocked.Store(false)
 		release()
 	}, nil
 }
 
-// AwaitAccounts is [Dir.LockAccounts]. It gives up only if one holder keeps the lock for longer than patience.
-func AwaitAccounts(ctx context.Context, d *Dir, patience time.Duration) (unlock func(), err error) {
-	return d.queue(ctx, accountsLock, patience, d.LockAccounts)
+// AwaitAccounts is like [Dir.LockAccounts], but gives up only if one holder keeps the lock for longer than maxHold.
+func AwaitAccounts(ctx context.Context, d *Dir, maxHold time.Duration) (unlock func(), err error) {
+	return d.awaitLock(ctx, accountsLock, maxHold, d.LockAccounts)
 }
 
-// AwaitPushes is [AwaitAccounts] for the lock at which the commands that push accounts stand in line. Take it before that of the accounts.
-func AwaitPushes(ctx context.Context, d *Dir, patience time.Duration) (unlock func(), err error) {
-	return d.queue(ctx, pushLock, patience, func(ctx context.Context) (func(), error) { return d.take(ctx, pushLock) })
+// AwaitPushes is like [AwaitAccounts] for the push lock, which lets one command at a time push accounts. Take it before the accounts lock.
+func AwaitPushes(ctx context.Context, d *Dir, maxHold time.Duration) (unlock func(), err error) {
+	return d.awaitLock(ctx, pushLock, maxHold, func(ctx context.Context) (func(), error) { return d.acquire(ctx, pushLock) })
 }
 
-// AwaitOvertaking is [AwaitPushes] for the commands that have given up on that lock, and push beside its holder.
-func AwaitOvertaking(ctx context.Context, d *Dir, patience time.Duration) (unlock func(), err error) {
-	return d.queue(ctx, overtakeLock, patience, func(ctx context.Context) (func(), error) { return d.take(ctx, overtakeLock) })
+// AwaitOvertaking is like [AwaitPushes] for a second lock. Commands take it if they gave up on the push lock, and push while that lock is held.
+func AwaitOvertaking(ctx context.Context, d *Dir, maxHold time.Duration) (unlock func(), err error) {
+	return d.awaitLock(ctx, overtakeLock, maxHold, func(ctx context.Context) (func(), error) { return d.acquire(ctx, overtakeLock) })
 }
 
-// queue calls take for as long as a lock changes hands. Each holder writes its name into the file.
-func (d *Dir) queue(ctx context.Context, name string, patience time.Duration, take func(context.Context) (func(), error)) (func(), error) {
+// awaitLock retries acquire for as long as the lock gets new holders. Each holder writes its name into the lock file, which changes the file's time.
+func (d *Dir) awaitLock(ctx context.Context, name string, maxHold time.Duration, acquire func(context.Context) (func(), error)) (func(), error) {
 	written := func() (at time.Time) {
 		if info, err := os.Stat(d.join(name)); err == nil {
 			at = info.ModTime()
@@ -97,8 +97,8 @@ func (d *Dir) queue(ctx context.Context, name string, patience time.Duration, ta
 	}
 	for {
 		before := written()
-		bounded, cancel := context.WithTimeout(ctx, patience)
-		unlock, err := take(bounded)
+		bounded, cancel := context.WithTimeout(ctx, maxHold)
+		unlock, err := acquire(bounded)
 		cancel()
 		if !errors.Is(err, ErrLocked) || ctx.Err() != nil || written().Equal(before) {
 			return unlock, err
@@ -106,7 +106,7 @@ func (d *Dir) queue(ctx context.Context, name string, patience time.Duration, ta
 	}
 }
 
-func (d *Dir) take(ctx context.Context, name string) (release func(), err error) {
+func (d *Dir) acquire(ctx context.Context, name string) (release func(), err error) {
 	if err := regular(d.join(name)); err != nil { // opening a named pipe would block regardless of ctx
 		return nil, fmt.Errorf("lock: %w", err)
 	}
@@ -121,6 +121,6 @@ func (d *Dir) take(ctx context.Context, name string) (release func(), err error)
 }
 
 // Locked reports whether this Dir has the lock of [Dir.Lock].
-func (d *Dir) Locked() bool { return d.held.Load() }
+func (d *Dir) Locked() bool { return d.locked.Load() }
 
-func (d *Dir) writable() bool { return d.held.Load() || d.updating.Load() }
+func (d *Dir) writable() bool { return d.locked.Load() || d.accountsLocked.Load() }

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
-// Lockout is a line of a space's lockouts.jsonl. That file has the revocations which are stored in a stream, where a restore would undo them.
+// Lockout is a KV revocation: a revocation that is stored in a stream, where a restore would undo it. It is a line of a space's lockouts.jsonl.
 type Lockout struct {
 	At   time.Time `json:"at"`
 	Kind string    `json:"kind"`
@@ -21,27 +21,27 @@ type Lockout struct {
 	Account  string `json:"account,omitempty"` // see [AccountID]
 	Bucket   string `json:"bucket,omitempty"`
 	Key      string `json:"key,omitempty"`
-	Ledgered bool   `json:"ledgered,omitempty"` // only the plane may create it
+	Ledgered bool   `json:"ledgered,omitempty"` // only the plane may create the entry
 	State    string `json:"state,omitempty"`    // "" stands for revoked
 
 	// For ByPlane.
 	Operation json.RawMessage `json:"operation,omitempty"`
-	Step      string          `json:"step,omitempty"` // what is left to the operator when the plane has repeated it
+	Step      string          `json:"step,omitempty"` // what the administrator must still do after the plane has repeated Operation
 }
 
 // The kinds of [Lockout].
 const (
 	RevokedEntry = "entry"
 	ByPlane      = "plane"
-	Restored     = "restored" // the streams have gone back to the time At
-	Repeated     = "repeated" // the plane has taken up what those restores have undone
+	Restored     = "restored" // a restore has reset the streams to the time At
+	Repeated     = "repeated" // the plane has repeated the revocations that the restores before this line undid
 )
 
-func lockoutsPath(dir, space string) string {
+func kvRevocationsPath(dir, space string) string {
 	return filepath.Join(dir, "spaces", space, "lockouts.jsonl")
 }
 
-// AddLockout appends lines. It needs no lock.
+// AddLockout appends KV revocations to a space's lockouts.jsonl. It needs no lock.
 func AddLockout(dir, space string, all ...Lockout) error {
 	var lines bytes.Buffer
 	for _, l := range all {
@@ -50,12 +50,12 @@ func AddLockout(dir, space string, all ...Lockout) error {
 			return err
 		}
 	}
-	return appendSynced(lockoutsPath(dir, space), lines.Bytes())
+	return appendSynced(kvRevocationsPath(dir, space), lines.Bytes())
 }
 
-// Lockouts returns the lines in their order. It skips one that a killed process has left unfinished.
+// Lockouts returns a space's KV revocations in the order of the file. It skips a line that a killed process left unfinished.
 func Lockouts(dir, space string) (all []Lockout, err error) {
-	text, err := os.ReadFile(lockoutsPath(dir, space))
+	text, err := os.ReadFile(kvRevocationsPath(dir, space))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -68,7 +68,7 @@ func Lockouts(dir, space string) (all []Lockout, err error) {
 	return all, err
 }
 
-// LockoutsSince returns those of a kind that a backup of some time may lack.
+// LockoutsSince returns the KV revocations of a kind that a backup may lack. backup is the time when that backup began.
 func LockoutsSince(all []Lockout, kind string, backup time.Time) []Lockout {
 	return slice.Filter(all, func(l Lockout) bool { return l.Kind == kind && !l.At.Before(backup) })
 }

@@ -21,7 +21,7 @@ const LogSchema = "cotalctl/log/v1"
 const (
 	LogSkipDoctor   = "skip-doctor"   // the command ran without the doctor
 	LogDoctorPassed = "doctor-passed" // the servers met every minimum requirement
-	LogUnledgered   = "unledgered"    // a credential was issued beside a plane that has not entered it in the ledger
+	LogUnledgered   = "unledgered"    // a credential was issued, but the space's plane has not entered it in the ledger
 	LogRepair       = "repair"        // a credential for repairs was issued
 )
 
@@ -56,7 +56,7 @@ type LogFloors struct {
 
 func logRel(space string) string { return filepath.Join("spaces", space, LogFile) }
 
-// LogSize returns the size of a space's log, which only grows. It is 0 without one.
+// LogSize returns the size of a space's log, which only grows. It returns 0 if the space has no log.
 func LogSize(d *Dir, space string) int64 {
 	info, err := os.Stat(d.join(logRel(space)))
 	if err != nil {
@@ -123,7 +123,7 @@ func appendSynced(path string, line []byte) error {
 	if err != nil {
 		return err
 	}
-	cut, err := endsWithin(f)
+	cut, err := endsMidLine(f)
 	if err == nil {
 		if cut {
 			line = append([]byte{'\n'}, line...)
@@ -139,8 +139,8 @@ func appendSynced(path string, line []byte) error {
 	return err
 }
 
-// endsWithin reports whether a file ends without a newline.
-func endsWithin(f *os.File) (bool, error) {
+// endsMidLine reports whether a file ends without a newline.
+func endsMidLine(f *os.File) (bool, error) {
 	info, err := f.Stat()
 	if err != nil || info.Size() == 0 {
 		return false, err

@@ -16,18 +16,18 @@ import (
 
 // threeWay merges the claims that this directory wants into an account that other writers (programs such as nsc) may have changed.
 type threeWay struct {
-	last     entries  // the directory's claims when it last wrote the account
-	next     entries  // the directory's claims now
-	held     entries  // the claims with all other writers' changes
-	inForce  entries  // the claims of the newest JWT on a server
-	defaults entries  // the claims of an empty account, see [defaultEntries]
-	removed  []string // positions that the directory removed earlier
+	last      entries  // the directory's claims when it last wrote the account
+	next      entries  // the directory's claims now
+	onServers entries  // the claims with all other writers' changes
+	enforced  entries  // the claims of the newest JWT on a server
+	defaults  entries  // the claims of an empty account, see [defaultEntries]
+	removed   []string // positions that the directory removed earlier
 }
 
 // merged is the outcome of a three-way merge.
 type merged struct {
 	entries   entries
-	diff      []string // how it differs from the claims in inForce
+	diff      []string // how entries differs from the enforced claims
 	others    []string // positions of other writers' entries, sorted
 	conflicts []Conflict
 }
@@ -36,7 +36,7 @@ type merged struct {
 func (m threeWay) merge() merged {
 	out := merged{entries: entries{}}
 	all := maps.Clone(m.defaults)
-	for _, e := range []entries{m.last, m.next, m.held} {
+	for _, e := range []entries{m.last, m.next, m.onServers} {
 		maps.Copy(all, e)
 	}
 	for _, p := range all.positions() {
@@ -54,46 +54,48 @@ func (m threeWay) merge() merged {
 		}
 	}
 	slices.Sort(out.others)
-	out.diff = m.inForce.diff(out.entries)
+	out.diff = m.enforced.diff(out.entries)
 	return out
 }
 
 // decide returns an entry's next value, or nil to remove it, and reports whether another writer owns it.
 func (m threeWay) decide(p position) (v any, others bool) {
-	last, stated := m.last[p]
-	next, states := m.next[p]
-	held, holds := m.held[p]
+	last, wasSet := m.last[p]
+	next, isSet := m.next[p]
+	onServers, isOnServers := m.onServers[p]
 	switch {
-	case p.claim == revocations && holds && (!stated || seconds(held) > seconds(last)):
-		if seconds(next) > seconds(held) {
+	case p.claim == revocations && isOnServers && (!wasSet || seconds(onServers) > seconds(last)):
+		if seconds(next) > seconds(onServers) {
 			return next, true
 		}
-		return held, true
-	case stated || states || alwaysStated(p),
-		slices.Contains(m.removed, p.String()): // another writer brought it back from an older copy
+		return onServers, true
+	case wasSet || isSet || alwaysSet(p),
+		slices.Contains(m.removed, p.String()): // another writer brought the entry back from an older copy
 		return m.value(m.next, p), false
-	case holds:
-		return held, !reflect.DeepEqual(held, m.defaults[p])
+	case isOnServers:
+		return onServers, !reflect.DeepEqual(onServers, m.defaults[p])
 	}
 	return nil, len(flat(p, m.defaults[p])) > 0 // another writer set a limit to 0, which JSON omits
 }
 
 // value returns the value at p in e, which is m.last or m.next. An unset limit has its default.
 func (m threeWay) value(e entries, p position) any {
-	if v, there := e[p]; there || alwaysStated(p) {
+	if v, there := e[p]; there || alwaysSet(p) {
 		return v
 	}
 	return m.defaults[p]
 }
 
-// conflicts returns the values of an entry that both sides changed differently. A value that only other writers changed is reset without a
-// conflict. Revocations never conflict, because the later time wins.
+// conflicts returns the values of an entry that both sides changed differently. A value that only other writers changed is reset without a conflict.
+// Revocations never conflict, because the later time wins.
 func (m threeWay) conflicts(p position) []Conflict {
 	last, next := m.value(m.last, p), m.value(m.next, p)
-	if p.claim == revocations || p.claim == signingKeys && next == nil { // a removed key goes even if its scope was changed
+	if p.claim == revocations || p.claim == signingKeys && next == nil { // a key is removed even if another writer changed its scope
 		return nil
 	}
-	l, n, h := flat(p, last), flat(p, next), flat(p, m.held[p])
+	l := flat(p, last)
+	n := flat(p, next)
+	h := flat(p, m.onServers[p])
 	all := maps.Clone(l)
 	maps.Copy(all, n)
 	maps.Copy(all, h)
@@ -107,11 +109,12 @@ func (m threeWay) conflicts(p position) []Conflict {
 	return out
 }
 
-// changesOwn reports whether the directory changes a claim other than a denial. It does not if it only repairs the servers' JWT.
+// changesOwn reports whether the directory changes its own claims, apart from revocations and untrusted keys. It is false if the directory only
+// repairs the servers' JWT.
 func (m threeWay) changesOwn() bool {
 	rest := func(e entries) entries {
 		e = maps.Clone(e)
-		maps.DeleteFunc(e, func(p position, _ any) bool { return p.claim == revocations || untrustedBy(p) != "" })
+		maps.DeleteFunc(e, func(p position, _ any) bool { return p.claim == revocations || untrustedKey(p) != "" })
 		return e
 	}
 	return !reflect.DeepEqual(rest(m.last), rest(m.next))
@@ -126,16 +129,16 @@ func (m threeWay) drop(users []string) bool {
 	return len(m.next) < before
 }
 
-// takenOut returns the positions that the directory has removed, now or earlier. It omits revocations: one that comes back does no harm,
-// and may be another writer's.
-func (m threeWay) takenOut() []string {
+// removedPositions returns the positions that the directory has removed, now or earlier. It omits revocations, because a revocation that comes back
+// does no harm, and may belong to another writer.
+func (m threeWay) removedPositions() []string {
 	stays := map[string]bool{}
 	for p := range m.next {
 		stays[p.String()] = true
 	}
 	out := slices.Clone(m.removed)
 	for p := range m.last {
-		if p.claim != revocations && !alwaysStated(p) {
+		if p.claim != revocations && !alwaysSet(p) {
 			out = append(out, p.String())
 		}
 	}
@@ -158,8 +161,8 @@ func seconds(v any) int64 {
 var ownLimits = []string{"mem_storage", "disk_storage", "streams", "consumer", "max_ack_pending", "mem_max_stream_bytes", "disk_max_stream_bytes",
 	"max_bytes_required", "tiered_limits", "leaf", "disallow_bearer"}
 
-// over returns a copy of others in which the named claims are replaced by those of e.
-func (e entries) over(others entries, claims ...string) entries {
+// overlay returns a copy of others in which the named claims have their values from e.
+func (e entries) overlay(others entries, claims ...string) entries {
 	out := maps.Clone(others)
 	maps.DeleteFunc(out, func(p position, _ any) bool { return slices.Contains(claims, p.claim) })
 	for p, v := range e {
@@ -170,8 +173,8 @@ func (e entries) over(others entries, claims ...string) entries {
 	return out
 }
 
-// alwaysStated reports whether the directory sets an entry in every account, even if to its default.
-func alwaysStated(p position) bool {
+// alwaysSet reports whether the directory sets an entry in every account, even if to its default.
+func alwaysSet(p position) bool {
 	switch p.claim {
 	case "":
 		return p.name == "name"
@@ -188,11 +191,11 @@ func defaultEntries(account string) (entries, error) {
 	return claimsEntries(c)
 }
 
-// stated returns the entries that this directory set to a non-default value. A limit that e lacks becomes nil: it is 0, which JSON omits.
-func (e entries) stated(defaults entries, others map[string]bool) entries {
+// explicit returns the entries that this directory set to a non-default value. A limit that e lacks is 0, which JSON omits, and becomes nil.
+func (e entries) explicit(defaults entries, others map[string]bool) entries {
 	out := entries{}
 	for p, v := range e {
-		if was, ok := defaults[p]; !others[p.String()] && (!ok || alwaysStated(p) || !reflect.DeepEqual(was, v)) {
+		if was, ok := defaults[p]; !others[p.String()] && (!ok || alwaysSet(p) || !reflect.DeepEqual(was, v)) {
 			out[p] = v
 		}
 	}

@@ -82,7 +82,7 @@ func (d Document) entries() entries {
 	out := entries{}
 	account, _ := d[accountClaims].(map[string]any)
 	for claim, v := range account {
-		out.cut(claim, v)
+		out.addClaim(claim, v)
 	}
 	for name, v := range d {
 		switch name {
@@ -94,8 +94,8 @@ func (d Document) entries() entries {
 	return out
 }
 
-// cut adds a claim to e. It splits an object by field, and a list by the names of its entries.
-func (e entries) cut(claim string, v any) {
+// addClaim adds a claim to e. It splits an object by field, and a list by the names of its entries.
+func (e entries) addClaim(claim string, v any) {
 	if object, ok := v.(map[string]any); ok && len(object) > 0 && claim != defaultPermissions {
 		for name, field := range object {
 			e[position{claim: claim, name: name}] = field

@@ -14,14 +14,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
-// CheckSigned fails if a JWT in held is not for the account, or if this directory's operator has not signed it.
-func (d *Dir) CheckSigned(a *Account, held []string) error {
-	_, err := d.news(AccountSpec{Held: held}, a)
+// CheckSigned fails if one of the servers' JWTs is for another account, or is not signed by this directory's operator.
+func (d *Dir) CheckSigned(a *Account, serverJWTs []string) error {
+	_, err := d.unmergedJWTs(AccountSpec{Held: serverJWTs}, a)
 	return err
 }
 
-// news returns the account JWTs on the servers that other programs wrote and that are not merged yet, the newest last.
-func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
+// unmergedJWTs returns the account JWTs on the servers that other programs wrote and that are not merged yet, the newest last.
+func (d *Dir) unmergedJWTs(s AccountSpec, old *Account) ([]*Account, error) {
 	var out []*Account
 	for _, token := range s.Held {
 		if token == "" || token == old.JWT || IsShut(token) {
@@ -36,7 +36,7 @@ func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 				"after rotate operator, use the directory that ran it, and restart the servers on the output of its broker config; "+
 					"otherwise see what cotalctl doctor says of that account")
 		}
-		if old.isNews(token) {
+		if old.isUnmerged(token) {
 			out = append(out, &Account{JWT: token, Claims: c})
 		}
 	}
@@ -46,10 +46,10 @@ func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 	return slices.CompactFunc(out, func(a, b *Account) bool { return a.JWT == b.JWT }), nil
 }
 
-// withNews applies the changes of each JWT in news to was. Servers may have different JWTs, and no change may be lost.
-func (a *Account) withNews(was entries, news []*Account, defaults entries, at time.Time) (entries, error) {
+// withUnmerged applies the changes of each unmerged JWT to was. Servers may have different JWTs, and no change may be lost.
+func (a *Account) withUnmerged(was entries, unmerged []*Account, defaults entries, at time.Time) (entries, error) {
 	out := maps.Clone(was)
-	for _, n := range news {
+	for _, n := range unmerged {
 		now, err := tokenEntries(n.JWT)
 		if err != nil {
 			return nil, err
@@ -59,8 +59,8 @@ func (a *Account) withNews(was entries, news []*Account, defaults entries, at ti
 		for p := range all {
 			v, there := now[p]
 			switch {
-			case reflect.DeepEqual(was[p], v), a.inDoubt(n.Claims.IssuedAt) && !a.adds(p, was, now, defaults, n.Claims.IssuedAt),
-				p.claim == revocations && seconds(v) < seconds(out[p]) && !liftable(p, out[p], at): // revocations join by union
+			case reflect.DeepEqual(was[p], v), a.mayBeOutdated(n.Claims.IssuedAt) && !a.mayAdd(p, was, now, defaults, n.Claims.IssuedAt),
+				p.claim == revocations && seconds(v) < seconds(out[p]) && !isFutureRevokeAll(p, out[p], at): // keep the later of two revocations
 			case there:
 				out[p] = v
 			default:
@@ -71,32 +71,32 @@ func (a *Account) withNews(was entries, news []*Account, defaults entries, at ti
 	return out, nil
 }
 
-// liftable reports whether a revocation is one of all users, and dated so far ahead that it would refuse new credentials.
-func liftable(p position, v any, now time.Time) bool {
+// isFutureRevokeAll reports whether an entry revokes all users with a date so far ahead that servers would refuse new credentials.
+func isFutureRevokeAll(p position, v any, now time.Time) bool {
 	return p.name == jwt.All && seconds(v) > now.Add(time.Minute).Unix()
 }
 
-// HasNews reports whether a JWT in held is neither the directory's nor merged into it.
-func (a *Account) HasNews(held []string) bool {
-	return slices.ContainsFunc(held, func(token string) bool { return token != "" && a.isNews(token) && !IsShut(token) })
+// HasNews reports whether the servers have changes by other programs: a JWT that the directory has neither written nor merged.
+func (a *Account) HasNews(serverJWTs []string) bool {
+	return slices.ContainsFunc(serverJWTs, func(token string) bool { return token != "" && a.isUnmerged(token) && !IsShut(token) })
 }
 
-// adds reports whether to accept an entry from a JWT that may be outdated (see inDoubt). Such a JWT may add entries, but may neither remove
-// one nor change one that this directory set. So an entry that another program removed in such a JWT comes back. If the directory has no
-// digests, such a JWT may not add a signing key either, which may have been removed after a theft.
-func (a *Account) adds(p position, was, now, defaults entries, issued int64) bool {
+// mayAdd reports whether to accept an entry from a JWT that may be outdated (see mayBeOutdated). Such a JWT may add entries, but may neither remove
+// an entry nor change an entry that this directory set. So if another program removed an entry in such a JWT, the entry comes back. A JWT from
+// before the directory recorded its removals may not add a signing key either.
+func (a *Account) mayAdd(p position, was, now, defaults entries, issued int64) bool {
 	switch {
 	case reflect.DeepEqual(now[p], defaults[p]):
 		return false
 	case p.claim == signingKeys && issued <= a.state.Unnoted: // the directory may have removed this key because it was stolen
 		return false
 	}
-	return p.claim == revocations || a.ofOthers(p) || reflect.DeepEqual(was[p], defaults[p])
+	return p.claim == revocations || a.addedByOthers(p) || reflect.DeepEqual(was[p], defaults[p])
 }
 
-// DiffAccount returns plan lines that show how the directory's JWT differs from a server's.
-func (a *Account) DiffAccount(held string) ([]string, error) {
-	had, err := tokenEntries(held)
+// DiffAccount returns plan lines that show how the directory's JWT differs from a server's JWT.
+func (a *Account) DiffAccount(serverJWT string) ([]string, error) {
+	had, err := tokenEntries(serverJWT)
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 // mergedSuffix names the file next to an account's JWT that stores its mergeState.
 const mergedSuffix = ".merged"
 
-// maxSeen is how many JWTs of an account are remembered. A server that was down for longer may come back with an older one.
+// maxSeen is how many JWTs of an account the directory remembers. A server that was down for long may come back with an older JWT.
 const maxSeen = 64
 
 // mergeState records which entries of an account belong to other writers, and which JWTs the directory has already seen. It has no full
@@ -35,9 +35,8 @@ type seenJWT struct {
 	Issued int64  `json:"iat"`
 }
 
-// mergeNote is the stored mergeState. It is written before the new JWT, so it also keeps the old JWT's state in case the run is killed in
-// between.
-type mergeNote struct {
+// mergeRecord is the stored mergeState. It is written before the new JWT, so it keeps the old JWT's state too, in case the run is killed.
+type mergeRecord struct {
 	mergeState
 	Before *mergeBefore `json:"before,omitempty"`
 }
@@ -51,24 +50,24 @@ func mergedRel(space, account string) string { return accountRel(space, account)
 
 // readMerged loads an account's merge state. Older releases wrote none, and all claims then count as the directory's own.
 func (d *Dir) readMerged(a *Account) error {
-	var note mergeNote
-	if _, err := d.readNote(mergedRel(a.Space, a.Account), &note); err != nil {
+	var record mergeRecord
+	if _, err := d.readJSON(mergedRel(a.Space, a.Account), &record); err != nil {
 		return err
 	}
-	a.state = note.mergeState
-	if note.Before != nil && note.Before.JWT == digest(a.JWT) {
-		a.state = note.Before.mergeState
+	a.state = record.mergeState
+	if record.Before != nil && record.Before.JWT == digest(a.JWT) {
+		a.state = record.Before.mergeState
 	}
-	if a.state.Seen == nil { // an earlier release kept no digests: every JWT before this one may be its own
+	if a.state.Seen == nil { // an earlier release kept no digests, so the directory may have written any older JWT
 		a.state.Seen = []seenJWT{}
 		a.state.Forgotten, a.state.Unnoted = a.Claims.IssuedAt-1, a.Claims.IssuedAt-1
 	}
 	return nil
 }
 
-// writeMerged stores the state for the JWT that is about to replace a's.
+// writeMerged stores the state for the JWT that is about to replace a.JWT.
 func (d *Dir) writeMerged(a *Account, next mergeState) error {
-	return d.writeNote(mergedRel(a.Space, a.Account), mergeNote{next, &mergeBefore{digest(a.JWT), a.state}})
+	return d.writeJSON(mergedRel(a.Space, a.Account), mergeRecord{next, &mergeBefore{digest(a.JWT), a.state}})
 }
 
 func digest(token string) string {
@@ -76,24 +75,24 @@ func digest(token string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// isNews reports whether a JWT comes from another writer and is not merged yet. The issue time cannot decide this: the other writer's clock
-// may be slow, and the directory's JWTs may be dated ahead.
-func (a *Account) isNews(token string) bool {
+// isUnmerged reports whether a JWT comes from another writer and is not merged yet. The issue time cannot decide this: the other writer's clock may
+// be slow, and the directory's JWTs may be dated ahead.
+func (a *Account) isUnmerged(token string) bool {
 	sum := digest(token)
 	return token != a.JWT && !slices.ContainsFunc(a.state.Seen, func(s seenJWT) bool { return s.SHA256 == sum })
 }
 
-// inDoubt reports whether an unmerged JWT may be older than one that was already merged. Such a JWT may predate an entry, so its lack of
-// the entry is not a removal. That is so if it is older than a forgotten JWT, or than the last one merged.
-func (a *Account) inDoubt(issued int64) bool {
+// mayBeOutdated reports whether an unmerged JWT is older than the last merged JWT, or no newer than a JWT that was dropped from Seen. Such a JWT may
+// predate an entry, so a missing entry does not mean that the entry was removed.
+func (a *Account) mayBeOutdated(issued int64) bool {
 	return issued < a.state.Since || issued <= a.state.Forgotten
 }
 
-// follow returns the next merge state, in which a's current JWT and the JWTs in news count as merged.
-func (a *Account) follow(news []*Account) mergeState {
+// nextState returns the next merge state, in which a.JWT and the JWTs in unmerged count as merged.
+func (a *Account) nextState(unmerged []*Account) mergeState {
 	out := a.state
 	out.Seen = append(slices.Clone(out.Seen), seenJWT{digest(a.JWT), a.Claims.IssuedAt})
-	for _, n := range news {
+	for _, n := range unmerged {
 		out.Seen = append(out.Seen, seenJWT{digest(n.JWT), n.Claims.IssuedAt})
 		out.Since = max(out.Since, n.Claims.IssuedAt)
 	}
@@ -103,8 +102,8 @@ func (a *Account) follow(news []*Account) mergeState {
 	return out
 }
 
-// kept returns plan lines for other writers' entries. Revocations are only counted, because there can be thousands.
-func kept(others []string) []string {
+// keptLines returns plan lines for other writers' entries. Revocations are only counted, because there can be thousands.
+func keptLines(others []string) []string {
 	out := []string{}
 	users := 0
 	for _, path := range others {
@@ -120,8 +119,8 @@ func kept(others []string) []string {
 	return out
 }
 
-// withOthers adds a hint to a validation error if other writers' claims may have caused it.
-func withOthers(err error, kept []string) error {
+// withOthersHint adds a hint to a validation error if other writers' claims may have caused it.
+func withOthersHint(err error, kept []string) error {
 	if len(kept) == 0 {
 		return err
 	}

@@ -8,13 +8,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
-// maxPointer is far above the size of a pointer, in bytes. It spares reading a large file that is something else.
+// maxPointer is far above the size of a pointer file, in bytes. The limit avoids reading a large file that cannot be a pointer.
 const maxPointer = 64 << 10
 
 var pointerKey = lazy.Regexp(`(?m)^state:`)
 
-// PointerText reads the file that stands in place of a directory which is kept in a shared state. It returns false for anything else. An empty
-// file counts as a damaged pointer.
+// PointerText reads a pointer: the file that takes the place of a directory which is kept in a shared state. It returns false for any other path. An
+// empty file counts as a damaged pointer.
 func PointerText(path string) ([]byte, bool) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > maxPointer {
 		return nil, false

@@ -43,8 +43,8 @@ func (r Repair) Sign(account string, signer nkeys.KeyPair) ([]byte, *jwt.UserCla
 	return text, c, err
 }
 
-// SystemSigner returns a key that signs for the system account. A guest has one. Any other directory makes one, which is valid once a
-// renewal has followed [Admit].
+// SystemSigner returns a key that signs users of the system account. A directory under an external operator stores such a key. Any other directory
+// generates a key, which becomes valid when the caller has called [Admit] and then renewed the system account.
 func SystemSigner(d *Dir, rand io.Reader) (nkeys.KeyPair, error) {
 	if d.Guest() {
 		return d.key(d.GuestKey())
@@ -54,4 +54,4 @@ func SystemSigner(d *Dir, rand io.Reader) (nkeys.KeyPair, error) {
 }
 
 // Admit makes the next renewal add the key that has signed a system user. A later renewal removes the key, once that user has expired.
-func Admit(d *Dir, user *jwt.UserClaims) { d.admitted = user }
+func Admit(d *Dir, user *jwt.UserClaims) { d.admittedUser = user }

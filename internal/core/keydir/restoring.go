@@ -11,8 +11,8 @@ const restoringFile = "restoring.json"
 const (
 	RestoreFiles   = iota // no stream was touched
 	RestoreStreams        // the accounts contain only streams that the restore created
-	RestoreProven
-	RestoreOpening // clients may have been let in
+	RestoreProven         // the streams are restored and verified
+	RestoreOpening        // clients may have been let in
 )
 
 // Restoring records the progress of a restore. It is written before SpaceInfo.Away is set, and is valid only while Away equals Mark.
@@ -23,11 +23,11 @@ type Restoring struct {
 	Done   []string `json:"done"` // backup parts whose streams are restored
 
 	Before  *SpaceInfo `json:"before,omitempty"`  // the earlier record, if the directory had the space
-	Keep    bool       `json:"keep,omitempty"`    // the directory's version leads
-	Partial bool       `json:"partial,omitempty"` // but it may lack records
+	Keep    bool       `json:"keep,omitempty"`    // the directory's version wins over the backup's version
+	Partial bool       `json:"partial,omitempty"` // with Keep: the directory may lack records that the backup has
 	Seeds   []string   `json:"seeds,omitempty"`   // public keys of the seeds that the restore added
 
-	EndCredentials bool `json:"end_credentials,omitempty"` // a run of this restore has asked for that
+	EndCredentials bool `json:"end_credentials,omitempty"` // a run of this restore asked to revoke all earlier credentials
 }
 
 func restoringRel(space string) string { return filepath.Join("spaces", space, restoringFile) }
@@ -41,7 +41,7 @@ func (d *Dir) Restoring(space string) (*Restoring, error) {
 		return nil, err
 	}
 	var r Restoring
-	if there, err := d.readNote(restoringRel(space), &r); !there || err != nil || r.Mark != info.Away {
+	if there, err := d.readJSON(restoringRel(space), &r); !there || err != nil || r.Mark != info.Away {
 		return nil, err
 	}
 	return &r, nil
@@ -55,7 +55,7 @@ func (d *Dir) NoteRestoring(space string, r *Restoring) error {
 	if r == nil {
 		return d.removeFile(restoringRel(space))
 	}
-	return d.writeNote(restoringRel(space), r)
+	return d.writeJSON(restoringRel(space), r)
 }
 
 // NoteRestored replaces the stored progress of a finished restore with just the id of its backup.
@@ -66,13 +66,13 @@ func (d *Dir) NoteRestored(space, backup string) error {
 // RestoredFrom returns the backup id of the space's last restore, if that restore got as far as admitting clients.
 func (d *Dir) RestoredFrom(space string) (string, error) {
 	var r Restoring
-	if _, err := d.readNote(restoringRel(space), &r); err != nil || r.Stage != RestoreOpening {
+	if _, err := d.readJSON(restoringRel(space), &r); err != nil || r.Stage != RestoreOpening {
 		return "", err
 	}
 	return r.Backup, nil
 }
 
-// DropUnpacked removes a space that a restore brought into the directory. Its record goes last, so that a killed run can be repeated.
+// DropUnpacked removes a space that a restore brought into the directory. It removes space.yaml last, so that a killed run can be repeated.
 func (d *Dir) DropUnpacked(space string, r *Restoring) error {
 	if !d.writable() {
 		return ErrNotLocked

@@ -16,11 +16,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
-// revisionTag begins an account's revision, such as cotalctl-rev:7-1f0c9a2e. A directory raises it with each change other than a
-// revocation. So a copy of the directory can tell that the servers have changes that it never saw.
+// revisionTag is the prefix of the tag with an account's revision, such as cotalctl-rev:7-1f0c9a2e. Each change other than a revocation raises the
+// revision. So a copy of the directory can tell that the servers have changes that the copy never saw.
 const revisionTag = "cotalctl-rev:"
 
-// ErrStale is wrapped by the error for a copy of the directory that is behind the servers.
+// ErrStale means that this copy of the directory is superseded: another copy has changed an account on the servers.
 var ErrStale = errors.New("this directory is out of date")
 
 // revisionOf returns the revision tag of an account JWT, or "".
@@ -40,7 +40,7 @@ func revisionNumber(tag string) int {
 	return n
 }
 
-// revised returns e with a revision tag, which may be "".
+// revised returns a copy of e with the revision tag added. If tag is "", it adds nothing.
 func (e entries) revised(tag string) entries {
 	out := maps.Clone(e)
 	if tag != "" {
@@ -49,7 +49,7 @@ func (e entries) revised(tag string) entries {
 	return out
 }
 
-// nextRevision returns a tag above those of the directory and the servers. Its second part tells apart two copies with the same number.
+// nextRevision returns a revision tag above the directory's and the servers' revisions. Its suffix tells apart two copies with the same number.
 func (s AccountSpec) nextRevision(old *Account, diff []string) string {
 	n := revisionNumber(revisionOf(old.JWT))
 	for _, token := range s.Held {
@@ -58,13 +58,13 @@ func (s AccountSpec) nextRevision(old *Account, diff []string) string {
 	return fmt.Sprintf("%s%d-%.8s", revisionTag, n+1, digest(fmt.Sprint(old.JWT, s.Now.UnixNano(), diff)))
 }
 
-// CheckCurrent fails with [ErrStale] if a JWT in held has a revision that this directory did not write. A revision older than all that the
-// directory remembers counts as its own, and so does one that it has adopted.
-func (d *Dir) CheckCurrent(a *Account, held []string) error {
+// CheckCurrent fails with [ErrStale] if a server's JWT has a revision that this directory did not write. It accepts a revision that the directory
+// has adopted, or that is older than all revisions that the directory remembers.
+func (d *Dir) CheckCurrent(a *Account, serverJWTs []string) error {
 	own := append(slices.Clone(a.state.Revisions), revisionOf(a.JWT))
-	for _, token := range held {
+	for _, token := range serverJWTs {
 		tag := revisionOf(token)
-		if tag == "" || slices.Contains(own, tag) || revisionNumber(tag) < revisionNumber(own[0]) || !a.isNews(token) {
+		if tag == "" || slices.Contains(own, tag) || revisionNumber(tag) < revisionNumber(own[0]) || !a.isUnmerged(token) {
 			continue
 		}
 		if c, err := d.decodeAccount(token); err == nil && c.Subject == a.Public {
@@ -75,8 +75,7 @@ func (d *Dir) CheckCurrent(a *Account, held []string) error {
 	return nil
 }
 
-// Signed returns those of the JWTs that the operator signed for an account. A resolver also returns others, but its server does not enforce
-// them.
+// Signed returns the tokens that the operator signed for an account. A resolver also returns other JWTs, but its server does not enforce them.
 func (d *Dir) Signed(account string, tokens []string) []string {
 	return slices.DeleteFunc(slices.Clone(tokens), func(token string) bool {
 		c, err := d.decodeAccount(token)
@@ -86,38 +85,39 @@ func (d *Dir) Signed(account string, tokens []string) []string {
 
 // byAge orders the JWTs of an account by revision, and then by date.
 func byAge(a, b string) int {
-	return cmp.Or(cmp.Compare(revisionNumber(revisionOf(a)), revisionNumber(revisionOf(b))), cmp.Compare(newest(a), newest(b)), strings.Compare(a, b))
+	return cmp.Or(cmp.Compare(revisionNumber(revisionOf(a)), revisionNumber(revisionOf(b))), cmp.Compare(lastIssued(a), lastIssued(b)),
+		strings.Compare(a, b))
 }
 
-// Newest returns the newest of an account's JWTs that the operator signed, and the revocations of them all.
-func (d *Dir) Newest(a *Account, held []string, now time.Time) (token string, revoked jwt.RevocationList) {
-	signed := d.Signed(a.Public, held)
+// Newest returns the newest of the servers' JWTs that the operator signed, and the revocations of all such JWTs and of a.JWT.
+func (d *Dir) Newest(a *Account, serverJWTs []string, now time.Time) (token string, revoked jwt.RevocationList) {
+	signed := d.Signed(a.Public, serverJWTs)
 	if len(signed) > 0 {
 		token = slices.MaxFunc(signed, byAge)
 	}
 	return token, Revocations(append(signed, a.JWT), now)[a.Public]
 }
 
-// RevokeOnly is [Dir.DenyOnly] without signing keys.
-func (d *Dir) RevokeOnly(a *Account, held []string, more jwt.RevocationList, now time.Time) (string, error) {
-	return d.DenyOnly(a, held, more, nil, now)
+// RevokeOnly is like [Dir.DenyOnly], but is given no signing keys to remove.
+func (d *Dir) RevokeOnly(a *Account, serverJWTs []string, more jwt.RevocationList, now time.Time) (string, error) {
+	return d.DenyOnly(a, serverJWTs, more, nil, now)
 }
 
-// DenyOnly returns the servers' newest JWT of an account with the denials of all versions, more revocations, and without some signing keys.
-// It changes no other claim and writes nothing, so a stale directory can revoke without bringing back its old keys and permissions. It signs
-// only if that JWT lacks something, and returns "" if no server has the account.
-func (d *Dir) DenyOnly(a *Account, held []string, more jwt.RevocationList, untrust []string, now time.Time) (string, error) {
-	base, revoked := d.Newest(a, held, now)
+// DenyOnly returns the servers' newest JWT of an account, with the revocations in more and without the signing keys in untrust. It also applies the
+// revocations and untrusted keys of all other versions. It changes no other claim and writes nothing, so a superseded directory can revoke without
+// bringing back old keys and permissions. It signs only if needed, and returns "" if no server has the account.
+func (d *Dir) DenyOnly(a *Account, serverJWTs []string, more jwt.RevocationList, untrust []string, now time.Time) (string, error) {
+	base, revoked := d.Newest(a, serverJWTs, now)
 	if base == "" {
 		return "", nil
 	}
-	held = d.Signed(a.Public, held)
+	serverJWTs = d.Signed(a.Public, serverJWTs)
 	next, err := tokenEntries(base)
 	if err != nil {
 		return "", err
 	}
 	was := maps.Clone(next)
-	if err := next.denyUntrusted(untrust, append(slices.Clone(held), a.JWT)...); err != nil {
+	if err := next.removeUntrusted(untrust, append(slices.Clone(serverJWTs), a.JWT)...); err != nil {
 		return "", err
 	}
 	next.revoke(revoked)
@@ -125,8 +125,8 @@ func (d *Dir) DenyOnly(a *Account, held []string, more jwt.RevocationList, untru
 	if !reflect.DeepEqual(was, next) {
 		next.dropCovered(len(base), now)
 	}
-	if reflect.DeepEqual(was, next) && newest(base) == newest(held...) {
+	if reflect.DeepEqual(was, next) && lastIssued(base) == lastIssued(serverJWTs...) {
 		return base, nil
 	}
-	return d.signEntries(next.revised(revisionOf(base)), later(now, newest(held...)))
+	return d.signEntries(next.revised(revisionOf(base)), later(now, lastIssued(serverJWTs...)))
 }

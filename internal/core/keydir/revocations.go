@@ -21,8 +21,8 @@ const expiryMargin = 24 * time.Hour
 
 func revokedRel(space string) string { return filepath.Join("spaces", space, revokedFile) }
 
-// RecordRevoked stores how long each user's revocation is needed. Call it before EnsureAccount revokes the users. known adds credentials
-// that are not on record. A revocation stays forever if no credential of the user is known, if one never expires, or if the user was
+// RecordRevoked stores how long each user's revocation is needed. Call it before EnsureAccount revokes the users. known adds credentials that the
+// directory has no record of. A revocation stays forever if no credential of the user is known, if a credential never expires, or if the user was
 // revoked earlier without an entry.
 func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now time.Time) error {
 	users = slices.DeleteFunc(slices.Clone(users), func(u string) bool { return !nkeys.IsValidPublicUserKey(u) })
@@ -33,11 +33,11 @@ func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now ti
 	if err != nil {
 		return err
 	}
-	roster, err := d.Roster(space)
+	listedUsers, err := d.Roster(space)
 	if err != nil {
 		return err
 	}
-	for _, i := range roster.Records() {
+	for _, i := range listedUsers.Records() {
 		records = append(records, i.Renewed(now))
 	}
 	until, err := d.revoked(space)
@@ -63,7 +63,7 @@ func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now ti
 			}
 		}
 	}
-	return d.writeNote(revokedRel(space), until)
+	return d.writeJSON(revokedRel(space), until)
 }
 
 // lastExpiry returns the latest expiry of a user's credentials. known is false if there are none, or if one never expires.
@@ -83,7 +83,7 @@ func lastExpiry(user string, all []Issued) (expires int64, known bool) {
 // revoked returns, for each revoked user, the time until which the revocation is needed.
 func (d *Dir) revoked(space string) (map[string]int64, error) {
 	var out map[string]int64
-	if _, err := d.readNote(revokedRel(space), &out); err != nil {
+	if _, err := d.readJSON(revokedRel(space), &out); err != nil {
 		return nil, exit.WithHint(err, "restore the file, or remove it: the existing revocations are then never dropped")
 	}
 	if out == nil { // the file is missing or contains null
@@ -92,13 +92,13 @@ func (d *Dir) revoked(space string) (map[string]int64, error) {
 	return out, nil
 }
 
-// expiredUsers returns the revoked users whose credentials have all expired. There are none while credentials from a gap may be valid. A
-// space with listed users has some only if its revision is raised: otherwise a copy of the directory could miss a revocation, and renew its
-// user.
+// expiredUsers returns the revoked users whose credentials have all expired. It returns none while credentials from an unrecorded period may be
+// valid. For a space with listed users, it returns none unless the revision is being raised: otherwise a copy of the directory could miss a
+// revocation, and renew the revoked user.
 func (d *Dir) expiredUsers(space string, now time.Time, revised bool) ([]string, error) {
-	gap, gapErr := d.Gap(space)
-	listed, err := d.exists(rosterRel(space))
-	if err := errors.Join(gapErr, err); err != nil || gap.Open(now) || listed && !revised {
+	unrecorded, periodErr := d.Gap(space)
+	listed, err := d.exists(listedUsersRel(space))
+	if err := errors.Join(periodErr, err); err != nil || unrecorded.Open(now) || listed && !revised {
 		return nil, err
 	}
 	until, err := d.revoked(space)
@@ -106,8 +106,8 @@ func (d *Dir) expiredUsers(space string, now time.Time, revised bool) ([]string,
 	return slices.Collect(maps.Keys(until)), err
 }
 
-// Renewed returns the record that a listed user's credential would have if it had just been renewed. A revocation must cover that one,
-// because the directory may have been rolled back and know nothing of the last renewal.
+// Renewed returns the record that a listed user's credential would have if it had just been renewed. A revocation must cover such a credential,
+// because the directory may have been rolled back and have no record of the last renewal.
 func (i Issued) Renewed(now time.Time) Issued {
 	late := max(0, now.Unix()-i.IssuedAt)
 	i.IssuedAt, i.Expires = i.IssuedAt+late, max(i.Expires, i.Expires+late)

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/jwtsize"
 )
 
-// manyRevocations is the number from which "*" replaces revocations. Even an account that a token signs has room for more.
+// manyRevocations is how many covered revocations it takes for "*" to replace them. Even an account that a hardware token signs has room for more.
 const manyRevocations = spareRevocations / 2
 
 // coveredRel is the file with the revocations that have left an account's JWT because "*" covers them. A server no longer needs them, but
@@ -29,18 +29,18 @@ func (a *Account) RevokedByKey(user string) (at int64, revoked bool) {
 	return at, revoked
 }
 
-// withoutCovered returns the revocations of an older JWT, without those that "*" has replaced in the current ones.
+// withoutCovered returns the revocations in older, except for the revocations that the "*" in current has replaced.
 func (a *Account) withoutCovered(older, current jwt.RevocationList) jwt.RevocationList {
 	out := maps.Clone(older)
 	maps.DeleteFunc(out, func(user string, at int64) bool { return at <= a.covered[user] && at < current[jwt.All] })
 	return out
 }
 
-// dropCovered removes the revocations that are older than that of "*", and returns them. size is that of the account's last JWT. A few
+// dropCovered removes and returns the revocations that are older than the revocation of "*". size is the length of the account's last JWT. A few
 // revocations in a small JWT stay, because other copies of the directory and earlier releases can read them only there.
 func (e entries) dropCovered(size int, now time.Time) jwt.RevocationList {
 	all := position{claim: revocations, name: jwt.All}
-	if e[all] == nil || liftable(all, e[all], now) {
+	if e[all] == nil || isFutureRevokeAll(all, e[all], now) {
 		return nil
 	}
 	covered := jwt.RevocationList{}
@@ -63,7 +63,7 @@ func (e entries) dropRevocations(users jwt.RevocationList) {
 }
 
 // dropCovered is [entries.dropCovered] for the outcome of a merge. The plan gets one line for all that it drops.
-func (m *merged) dropCovered(inForce entries, size int, now time.Time) jwt.RevocationList {
+func (m *merged) dropCovered(enforced entries, size int, now time.Time) jwt.RevocationList {
 	covered := m.entries.dropCovered(size, now)
 	if len(covered) == 0 {
 		return nil
@@ -73,16 +73,16 @@ func (m *merged) dropCovered(inForce entries, size int, now time.Time) jwt.Revoc
 		paths[position{claim: revocations, name: user}.String()] = true
 	}
 	m.others = slices.DeleteFunc(m.others, func(path string) bool { return paths[path] })
-	rest := maps.Clone(inForce)
+	rest := maps.Clone(enforced)
 	rest.dropRevocations(covered)
 	m.diff = rest.diff(m.entries)
-	if dropped := len(inForce) - len(rest); dropped > 0 {
+	if dropped := len(enforced) - len(rest); dropped > 0 {
 		m.diff = append(m.diff, fmt.Sprintf("%s: %d that * covers → absent", revocations, dropped))
 	}
 	return covered
 }
 
-// writeCovered adds to the file of [coveredRel], and removes the users whose credentials have expired. Call it before the JWT is written.
+// writeCovered adds more to the file at [coveredRel], and removes the users in expired. Call it before the JWT is written.
 func (d *Dir) writeCovered(a *Account, more jwt.RevocationList, expired []string) error {
 	next := jwt.RevocationList{}
 	maps.Copy(next, a.covered)
@@ -95,7 +95,7 @@ func (d *Dir) writeCovered(a *Account, more jwt.RevocationList, expired []string
 	if maps.Equal(next, a.covered) {
 		return nil
 	}
-	return d.writeNote(coveredRel(a.Space, a.Account), next)
+	return d.writeJSON(coveredRel(a.Space, a.Account), next)
 }
 
 // RevocationsWarning is [jwtsize.RevocationsWarning] with its remedy, for an account of the directory. maxPayload is 0 if unknown.
@@ -106,7 +106,7 @@ func RevocationsWarning(d *Dir, a *Account, maxPayload int) string {
 	limit := cmp.Or(maxPayload, jwt.MaxTokenSize)
 	if key, _ := AgentKey(d, d.SignerKey()); key != nil { // signing reports these errors
 		if agent, err := AgentOf(d); err == nil {
-			limit = min(limit, cmp.Or(agent.note.Limit, signer.TokenLimit))
+			limit = min(limit, cmp.Or(agent.record.Limit, signer.TokenLimit))
 		}
 	}
 	warning := jwtsize.RevocationsWarning(a.Claims.Revocations, len(a.JWT), limit)

@@ -12,11 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// Roster lists the credentials that apply has issued to a policy's users (docs/design/keys.md#listed-users).
+// Roster records a policy's listed users and the credentials that apply has issued to them (docs/design/keys.md#listed-users).
 type Roster struct {
 	Users map[string]*Member `json:"users"` // keyed by name
 	Ended []Issued           `json:"ended"` // credentials of former users and former keys, which must be revoked
-	InUse bool               `json:"-"`     // the space has a roster, or needs one
+	InUse bool               `json:"-"`     // the space has a users.json, or needs that file
 
 	// Leaving contains, during a run, the users whose credentials a policy change revokes. Their credentials are in Ended too.
 	Leaving map[string]*Member `json:"leaving,omitempty"`
@@ -32,7 +32,7 @@ type Member struct {
 	Digest  string            `json:"digest"`           // SHA-256 of the newest credential's file
 	Revoked bool              `json:"revoked"`          // revoked by hand, so apply does not renew it
 
-	// Removed says that Revoked is not by hand: a restore has listed a user again whom a later policy had removed. The next removal ends it.
+	// Removed means that a restore set Revoked, because it listed a user again that a later policy had removed. The user's next removal clears it.
 	Removed bool `json:"removed,omitempty"`
 }
 
@@ -55,13 +55,13 @@ func (r *Roster) Admitted() map[string]*Member {
 	return out
 }
 
-// End removes a user from the roster, and moves its credentials to Ended so that they are revoked.
+// End removes a listed user, and moves the user's credentials to Ended so that they are revoked.
 func (r *Roster) End(name string) {
 	r.Ended = append(r.Ended, r.Users[name].Issued...)
 	delete(r.Users, name)
 }
 
-// Leave is like End, but lets the user return if the run is killed before the revocation.
+// Leave is like End, but also keeps the user in Leaving, so that the user can be put back if the run is killed before the revocation.
 func (r *Roster) Leave(name string) {
 	if r.Leaving == nil {
 		r.Leaving = map[string]*Member{}
@@ -89,12 +89,12 @@ func (r *Roster) Records() []Issued {
 	return out
 }
 
-// LostRosterHint is the hint for a missing or damaged roster.
+// LostRosterHint is the hint for a missing or damaged record of the listed users.
 const LostRosterHint = `restore spaces/NAME/users.json; or remove it and the credentials, run cotalctl revoke "*", and apply with --force`
 
-const rosterFile = "users.json"
+const listedUsersFile = "users.json"
 
-func rosterRel(space string) string { return filepath.Join("spaces", space, rosterFile) }
+func listedUsersRel(space string) string { return filepath.Join("spaces", space, listedUsersFile) }
 
 var errIncomplete = errors.New("the records of users are incomplete")
 
@@ -107,12 +107,12 @@ func (r *Roster) complete() bool {
 	return r.Users != nil
 }
 
-// Roster reads the roster of a space, which is empty if the space has none.
+// Roster reads the record of a space's listed users. The result is empty if the space has no such record.
 func (d *Dir) Roster(space string) (*Roster, error) {
 	r := &Roster{}
-	there, err := d.readNote(rosterRel(space), r)
+	there, err := d.readJSON(listedUsersRel(space), r)
 	if err == nil && there && !r.complete() {
-		err = fmt.Errorf("%s: %w", d.join(rosterRel(space)), errIncomplete)
+		err = fmt.Errorf("%s: %w", d.join(listedUsersRel(space)), errIncomplete)
 	}
 	if err != nil {
 		return nil, exit.WithHint(err, LostRosterHint)
@@ -123,11 +123,11 @@ func (d *Dir) Roster(space string) (*Roster, error) {
 	return r, nil
 }
 
-// WriteRoster replaces the roster, and drops the expired credentials from Ended.
+// WriteRoster replaces the record of a space's listed users. It leaves out the expired credentials in Ended.
 func (d *Dir) WriteRoster(space string, r *Roster, now time.Time) error {
 	if err := checkName("space", space); err != nil || !r.InUse {
 		return err
 	}
 	ended := slices.DeleteFunc(slices.Clone(r.Ended), func(i Issued) bool { return expired(i.Expires, now) })
-	return d.writeNote(rosterRel(space), Roster{Users: r.Users, Ended: ended, Leaving: r.Leaving})
+	return d.writeJSON(listedUsersRel(space), Roster{Users: r.Users, Ended: ended, Leaving: r.Leaving})
 }

@@ -28,7 +28,7 @@ func (d *Dir) Rotation(space, account string) (*Rotation, error) {
 		return nil, err
 	}
 	var r Rotation
-	if there, err := d.readNote(rotationRel(space, account), &r); !there || err != nil {
+	if there, err := d.readJSON(rotationRel(space, account), &r); !there || err != nil {
 		return nil, err
 	}
 	for _, key := range []string{r.Old, r.New} {
@@ -65,13 +65,13 @@ func (d *Dir) BeginRotation(s AccountSpec) (*Rotation, error) {
 	if keys := a.plainSigners(); len(keys) != 1 {
 		return nil, fmt.Errorf("account %s must have one signing key without a scope, not %d", a.Name, len(keys))
 	}
-	key, public, err := d.draw(ForSigning, SigningPurpose(a.Name), s.Rand)
+	key, public, err := d.generateKey(ForSigning, SigningPurpose(a.Name), s.Rand)
 	if err != nil {
 		return nil, err
 	}
 	defer key.Wipe()
 	r = &Rotation{Old: a.Signing, New: public}
-	if err := d.writeNote(rotationRel(s.Space, s.Account), r); err != nil {
+	if err := d.writeJSON(rotationRel(s.Space, s.Account), r); err != nil {
 		return nil, err
 	}
 	return r, d.keepKey(key, public)
@@ -104,7 +104,7 @@ func (d *Dir) EndRotation(space, account string) error {
 	if err != nil || r == nil {
 		return err
 	}
-	if err := d.droppable(a.Claims, r); err != nil {
+	if err := d.checkOldKeyDropped(a.Claims, r); err != nil {
 		return fmt.Errorf("account %s: %w", a.Name, err)
 	}
 	if !d.writable() {
@@ -118,8 +118,8 @@ func (d *Dir) EndRotation(space, account string) error {
 	return nil
 }
 
-// droppable fails unless the account has dropped the old key and can sign with the new one.
-func (d *Dir) droppable(c *jwt.AccountClaims, r *Rotation) error {
+// checkOldKeyDropped fails unless the account has dropped the old key and can sign with the new key.
+func (d *Dir) checkOldKeyDropped(c *jwt.AccountClaims, r *Rotation) error {
 	switch {
 	case c.SigningKeys.Contains(r.Old):
 		return fmt.Errorf("it still names the old signing key %s", r.Old)

@@ -23,9 +23,9 @@ func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
 	return d.RotateOperatorKeeping(now, rand, nil)
 }
 
-// RotateOperatorKeeping is like [Dir.RotateOperator], but also keeps the revocations in held, the account JWTs that servers have. It takes
+// RotateOperatorKeeping is like [Dir.RotateOperator], but also keeps the revocations in serverJWTs, the account JWTs that servers have. It takes
 // nothing else from those JWTs, because an attacker with the old key may have signed them.
-func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, held []string) error {
+func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, serverJWTs []string) error {
 	if !d.writable() {
 		return ErrNotLocked
 	}
@@ -34,7 +34,7 @@ func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, held []string
 		return err
 	}
 	defer key.Wipe()
-	accounts, err := d.signAll(key, now, held)
+	accounts, err := d.signAll(key, now, serverJWTs)
 	if err != nil {
 		return err
 	}
@@ -45,12 +45,12 @@ func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, held []string
 	if err != nil {
 		return err
 	}
-	for _, write := range append(writes, accounts...) { // only now, because an agent can refuse any signature
+	for _, write := range append(writes, accounts...) { // write only after all signing, because an agent can refuse any signature
 		if err := write(); err != nil {
 			return err
 		}
 	}
-	if d.CopiedFrom() == "" { // a copied server.conf must stay: only it names the old location
+	if d.CopiedFrom() == "" { // keep a copied server.conf, because no other file names the directory's old location
 		if _, _, err := d.WriteServerConfig(d.ConfigOptions()); err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, held []string
 	return errors.Join(d.load(), d.dropOperators(public))
 }
 
-// dropOperators removes the seeds of all operators except the current one, including those that a killed run left.
+// dropOperators removes the seeds of all operator keys except public, including seeds that a killed run left.
 func (d *Dir) dropOperators(public string) error {
 	seeds, err := filepath.Glob(d.join(filepath.Join("keys", "keys", "O", "*", "*"+keySuffix)))
 	if err != nil {
@@ -85,10 +85,10 @@ func (d *Dir) dropOperators(public string) error {
 // replacingTag marks an operator that has its new key already, and still accepts the old one.
 const replacingTag = "cotalctl-replacing"
 
-// nextOperator returns the new operator key. It reuses the key of a killed run, or draws one. writes then store that key, and an operator that
-// accepts both.
+// nextOperator returns the new operator key: the key of a killed run, or else a fresh key. For a fresh key, the functions in writes store the key
+// and an operator JWT that accepts both the old and the new key.
 func (d *Dir) nextOperator(now time.Time, rand io.Reader) (key nkeys.KeyPair, public string, writes []func() error, err error) {
-	key, public, err = d.begunOperator()
+	key, public, err = d.pendingOperator()
 	if key != nil || err != nil {
 		return key, public, nil, err
 	}
@@ -98,23 +98,23 @@ func (d *Dir) nextOperator(now time.Time, rand io.Reader) (key nkeys.KeyPair, pu
 		return nil, "", nil, err
 	}
 	defer old.Wipe()
-	if key, public, err = d.draw(ForOperator, OperatorPurpose, rand); err != nil {
+	if key, public, err = d.generateKey(ForOperator, OperatorPurpose, rand); err != nil {
 		return nil, "", nil, err
 	}
 	c, by := *d.operator, old
 	c.Subject, c.SigningKeys = d.SignerKey(), jwt.StringList{public} // an offline root is dropped here, so its seed is not needed
-	if _, inAgent := old.(*signer.Key); inAgent || abandoned != "" { // a token may be lost or broken, so the new key signs
+	if _, inAgent := old.(*signer.Key); inAgent || abandoned != "" { // a hardware token may be lost or broken, so the new key signs
 		c.Subject, c.SigningKeys, c.Tags, by = public, jwt.StringList{d.SignerKey()}, jwt.TagList{replacingTag}, key
 		c.SigningKeys.Add(d.operator.SigningKeys...)
-		c.SigningKeys.Add(abandoned) // it may have signed some accounts
+		c.SigningKeys.Add(abandoned) // a killed run may have signed some accounts with this key
 	}
 	write, err := d.signed(operatorFile, &c, by, later(now, c.IssuedAt))
 	return key, public, []func() error{func() error { return d.keepKey(key, public) }, write}, err
 }
 
-// begunOperator returns the key with which a killed run began to replace the operator, or nil. Of a key that has left the agent, or that no
-// longer belongs there, it returns only the public half.
-func (d *Dir) begunOperator() (nkeys.KeyPair, string, error) {
+// pendingOperator returns the key with which a killed run began to replace the operator, or nil. If that key has left the agent, or if operator keys
+// no longer come from the agent, it returns only the public key.
+func (d *Dir) pendingOperator() (nkeys.KeyPair, string, error) {
 	candidates := d.operator.SigningKeys
 	if d.operator.Tags.Contains(replacingTag) {
 		candidates = []string{d.operator.Subject}
@@ -127,8 +127,8 @@ func (d *Dir) begunOperator() (nkeys.KeyPair, string, error) {
 		if errors.Is(err, ErrNotFound) {
 			continue
 		}
-		if held, inAgent := key.(*signer.Key); inAgent {
-			if a, err := AgentOf(d); err != nil || !slices.Contains(a.note.For, ForOperator) || held.Ready() != nil {
+		if agentKey, inAgent := key.(*signer.Key); inAgent {
+			if a, err := AgentOf(d); err != nil || !slices.Contains(a.record.For, ForOperator) || agentKey.Ready() != nil {
 				return nil, public, err
 			}
 		}
@@ -137,20 +137,20 @@ func (d *Dir) begunOperator() (nkeys.KeyPair, string, error) {
 	return nil, "", nil
 }
 
-// PlanOperator returns the key of an agent that will replace the operator's, or nil for a file. It fails if that key cannot sign every
-// account.
+// PlanOperator returns the agent's key that will replace the operator's key, or nil for a key in a file. It fails unless the key can sign all
+// accounts.
 func PlanOperator(d *Dir, accounts []*Account) (*signer.Key, error) {
 	a, err := AgentOf(d)
 	if err != nil {
 		return nil, err
 	}
-	begun, _, err := d.begunOperator()
+	pending, _, err := d.pendingOperator()
 	if err != nil {
 		return nil, err
 	}
-	next, _ := begun.(*signer.Key)
-	if begun != nil {
-		begun.Wipe()
+	next, _ := pending.(*signer.Key)
+	if pending != nil {
+		pending.Wipe()
 	} else if next, err = a.Reserve(ForOperator, OperatorPurpose); err != nil {
 		return nil, err
 	}
@@ -165,14 +165,14 @@ func PlanOperator(d *Dir, accounts []*Account) (*signer.Key, error) {
 	return next, next.Ready()
 }
 
-// RootOffline reports whether the directory has only a signing key of its operator.
-func (d *Dir) RootOffline() bool { return d.rootAway }
+// RootOffline reports whether the operator's root key is offline, so that the directory has only a signing key of the operator.
+func (d *Dir) RootOffline() bool { return d.rootOffline }
 
 // OneOperatorKey reports whether the operator has no signing key: its root is not offline, and no rotation is unfinished.
 func (d *Dir) OneOperatorKey() bool { return len(d.operator.SigningKeys) == 0 }
 
-// SetRoot makes root the operator's key without storing its seed. The key that has signed the accounts so far becomes a signing key, so
-// that servers accept them with the old operator and with the new one.
+// SetRoot makes root the operator's key without storing its seed. The key that has signed the accounts so far becomes a signing key, so that servers
+// accept the accounts under both the old and the new operator.
 func (d *Dir) SetRoot(root nkeys.KeyPair, now time.Time) (err error) {
 	c := *d.operator
 	if c.Subject, err = root.PublicKey(); err != nil {
@@ -229,12 +229,12 @@ func KeepRevocations(c *jwt.AccountClaims, byAccount map[string]jwt.RevocationLi
 }
 
 // signAll signs the system account and the accounts of every space with a key of the operator, and returns the functions that write them.
-func (d *Dir) signAll(key nkeys.KeyPair, now time.Time, held []string) (writes []func() error, err error) {
+func (d *Dir) signAll(key nkeys.KeyPair, now time.Time, serverJWTs []string) (writes []func() error, err error) {
 	accounts, err := d.Accounts()
 	if err != nil {
 		return nil, err
 	}
-	onServers := Revocations(held, now)
+	onServers := Revocations(serverJWTs, now)
 	KeepRevocations(d.system, onServers)
 	write, err := d.signed(systemFile, d.system, key, later(now, d.system.IssuedAt))
 	if err != nil {
@@ -242,7 +242,7 @@ func (d *Dir) signAll(key nkeys.KeyPair, now time.Time, held []string) (writes [
 	}
 	writes = append(writes, write)
 	for _, a := range accounts {
-		merged := a.follow(nil) // servers still hold the JWT that is replaced
+		merged := a.nextState(nil) // servers still hold the JWT that is replaced
 		onServers[a.Public] = a.withoutCovered(onServers[a.Public], a.Claims.Revocations)
 		KeepRevocations(a.Claims, onServers)
 		write, err := d.signed(accountRel(a.Space, a.Account), a.Claims, key, later(now, a.Claims.IssuedAt))

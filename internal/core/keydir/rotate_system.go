@@ -17,30 +17,30 @@ const (
 	nextRescue = nextCreds + "/rescue"
 )
 
-// systemNote records a rotation of the system account's signing key.
-type systemNote struct {
+// systemRotation records a rotation of the system account's signing key.
+type systemRotation struct {
 	New   string   `json:"new"`
 	Creds []string `json:"creds"` // names of the credentials minted with the new key
 }
 
-func systemNoteRel() string { return systemFile + rotatingSuffix }
+func systemRotationRel() string { return systemFile + rotatingSuffix }
 
 // SystemNext returns the system account's new signing key during a rotation, and otherwise "".
 func (d *Dir) SystemNext() (string, error) {
-	var note systemNote
-	_, err := d.readNote(systemNoteRel(), &note)
-	return note.New, err
+	var rotation systemRotation
+	_, err := d.readJSON(systemRotationRel(), &rotation)
+	return rotation.New, err
 }
 
 // StageSystem mints all system credentials with a new signing key into creds.next, discards the key's seed, and adds the key to the system
 // account. It resumes a killed rotation if the account already has the new key. Otherwise that key's seed is lost, and it starts over.
 func (d *Dir) StageSystem(o Options) error {
-	var note systemNote
-	begun, err := d.readNote(systemNoteRel(), &note)
+	var rotation systemRotation
+	begun, err := d.readJSON(systemRotationRel(), &rotation)
 	if err != nil {
 		return err
 	}
-	if begun && d.system.SigningKeys.Contains(note.New) {
+	if begun && d.system.SigningKeys.Contains(rotation.New) {
 		return nil
 	}
 	if !d.writable() {
@@ -58,11 +58,11 @@ func (d *Dir) StageSystem(o Options) error {
 	if err != nil {
 		return fmt.Errorf("system credentials: %w", err)
 	}
-	note = systemNote{New: signing, Creds: slices.Sorted(maps.Keys(files))}
-	if err := d.writeNote(systemNoteRel(), note); err != nil {
+	rotation = systemRotation{New: signing, Creds: slices.Sorted(maps.Keys(files))}
+	if err := d.writeJSON(systemRotationRel(), rotation); err != nil {
 		return err
 	}
-	for _, name := range note.Creds {
+	for _, name := range rotation.Creds {
 		if err := checkName("system credential", name); err != nil {
 			return err
 		}
@@ -92,15 +92,14 @@ func (d *Dir) StagedCreds(name string) (string, error) {
 	return d.join(rel), nil
 }
 
-// AdoptSystem replaces the system credentials with the staged ones, and deletes those that were not minted again. The old ones stay valid
-// until DropSystem.
+// AdoptSystem installs the staged system credentials, and deletes all other files in creds/. The old credentials stay valid until DropSystem.
 func (d *Dir) AdoptSystem() error {
-	var note systemNote
-	begun, err := d.readNote(systemNoteRel(), &note)
-	if !begun || err != nil || d.systemDropped(note) {
+	var rotation systemRotation
+	begun, err := d.readJSON(systemRotationRel(), &rotation)
+	if !begun || err != nil || d.systemDropped(rotation) {
 		return err
 	}
-	for _, name := range note.Creds {
+	for _, name := range rotation.Creds {
 		data, err := d.readFile(filepath.Join(nextCreds, name+credsSuffix))
 		if err != nil {
 			return err
@@ -122,7 +121,7 @@ func (d *Dir) AdoptSystem() error {
 		return err
 	}
 	for _, name := range names {
-		if !slices.Contains(note.Creds, name) {
+		if !slices.Contains(rotation.Creds, name) {
 			if err := d.removeFile(filepath.Join("creds", name+credsSuffix)); err != nil {
 				return err
 			}
@@ -133,20 +132,20 @@ func (d *Dir) AdoptSystem() error {
 
 // DropSystem removes all signing keys but the new one from the system account.
 func (d *Dir) DropSystem(now time.Time) error {
-	var note systemNote
-	begun, err := d.readNote(systemNoteRel(), &note)
-	if !begun || err != nil || d.systemDropped(note) {
+	var rotation systemRotation
+	begun, err := d.readJSON(systemRotationRel(), &rotation)
+	if !begun || err != nil || d.systemDropped(rotation) {
 		return err
 	}
-	if !d.system.SigningKeys.Contains(note.New) {
+	if !d.system.SigningKeys.Contains(rotation.New) {
 		return errors.New("system account: it does not name the new signing key")
 	}
-	return d.signSystem(now, []string{note.New})
+	return d.signSystem(now, []string{rotation.New})
 }
 
 // systemDropped reports whether the new signing key is the only one.
-func (d *Dir) systemDropped(note systemNote) bool {
-	return slices.Equal(d.SystemSigners(), []string{note.New})
+func (d *Dir) systemDropped(rotation systemRotation) bool {
+	return slices.Equal(d.SystemSigners(), []string{rotation.New})
 }
 
 // EndSystem removes the files of a rotation. Call it once every server has the last JWT.
@@ -157,7 +156,7 @@ func (d *Dir) EndSystem() error {
 	if err := d.remove(nextCreds); err != nil {
 		return err
 	}
-	return d.removeFile(systemNoteRel())
+	return d.removeFile(systemRotationRel())
 }
 
 // signSystem gives the system account exactly these signing keys, so a rotation also removes its scoped keys.

@@ -34,7 +34,7 @@ type Known struct {
 // KnownTo reads servers.json.
 func KnownTo(d *Dir) (Known, error) {
 	var k Known
-	found, err := d.readNote(serversFile, &k)
+	found, err := d.readJSON(serversFile, &k)
 	if err == nil && found && k.Schema != serversSchema {
 		err = fmt.Errorf("%s has the schema %q, not %q", d.join(serversFile), k.Schema, serversSchema)
 	}
@@ -59,7 +59,7 @@ func EditKnown(d *Dir, edit func(*Known)) error {
 	slices.SortFunc(k.Servers, func(a, b Server) int {
 		return cmp.Or(strings.Compare(a.Address, b.Address), strings.Compare(a.By, b.By), strings.Compare(a.Store, b.Store))
 	})
-	return d.writeNote(serversFile, k)
+	return d.writeJSON(serversFile, k)
 }
 
 // Servers returns the recorded external servers, sorted by address.

@@ -9,17 +9,17 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// shutTag marks the JWT of an account that accepts no connections (see [Dir.Shut]). Only servers have it; the directory keeps the usual JWT.
-const shutTag = "cotalctl:shut"
+// blockedTag marks an account JWT that blocks all connections (see [Dir.Shut]). Only servers have that JWT; the directory keeps the usual JWT.
+const blockedTag = "cotalctl:shut"
 
-// IsShut reports whether an account JWT was made by [Dir.Shut].
+// IsShut reports whether an account JWT blocks all connections because [Dir.Shut] made it.
 func IsShut(token string) bool {
 	c, err := jwt.DecodeAccountClaims(token)
-	return err == nil && c.Tags.Contains(shutTag)
+	return err == nil && c.Tags.Contains(blockedTag)
 }
 
-// newest returns the latest issue time among account JWTs.
-func newest(tokens ...string) (issued int64) {
+// lastIssued returns the latest issue time among account JWTs.
+func lastIssued(tokens ...string) (issued int64) {
 	for _, token := range tokens {
 		if c, err := jwt.DecodeAccountClaims(token); err == nil {
 			issued = max(issued, c.IssuedAt)
@@ -28,16 +28,16 @@ func newest(tokens ...string) (issued int64) {
 	return issued
 }
 
-// Passage lists the subjects that a shut account still exports and imports, so that cotalctl can reach its streams.
+// Passage lists the exports and imports through which cotalctl reaches the streams of an account whose connections are blocked.
 type Passage struct {
 	Services []string
 	Out, In  string // subjects of the stream export and the stream import
 
-	Disk, Memory int64 // the bytes that the streams need which a visitor restores through In
+	Disk, Memory int64 // bytes of storage for the streams that the restore account sends through In
 }
 
-// makeRoom raises an account's limits, because its backup may exceed them: they were lowered, or a cluster let the account overshoot.
-// Storage stays finite. A single server always accepts that a limit is lowered again, but may ignore one that replaces "unlimited".
+// makeRoom raises an account's limits, which its backup may exceed if they were lowered or a cluster let the account overshoot. Storage stays
+// finite: a single server always accepts that a limit is lowered again, but may ignore a limit that replaces "unlimited".
 func (p Passage) makeRoom(l *jwt.JetStreamLimits) {
 	if l.DiskStorage == 0 && l.MemoryStorage == 0 { // no JetStream, or limits by tier
 		return
@@ -51,31 +51,31 @@ func (p Passage) makeRoom(l *jwt.JetStreamLimits) {
 	}
 }
 
-// Shut returns a JWT, newer than those in held, with which the account accepts no connections. Its users stay valid, so their clients keep
-// retrying. All exports and imports are replaced by the passage, which needs an activation token. p.In is imported only from visitor, which
-// may be nil.
-func (d *Dir) Shut(token string, held []string, p Passage, visitor nkeys.KeyPair, now time.Time) (string, error) {
+// Shut returns an account JWT that blocks all connections and is newer than serverJWTs. The account's users stay valid, so their clients keep
+// retrying. The exports and imports in p replace all others, and need an activation token. p.In is imported from restoreAccount, unless that key is
+// nil.
+func (d *Dir) Shut(token string, serverJWTs []string, p Passage, restoreAccount nkeys.KeyPair, now time.Time) (string, error) {
 	c, err := jwt.DecodeAccountClaims(token)
 	if err != nil {
 		return "", err
 	}
-	c.Tags.Add(shutTag)
+	c.Tags.Add(blockedTag)
 	c.Limits.Conn, c.Limits.LeafNodeConn, c.Limits.Exports, c.Limits.WildcardExports = 0, 0, jwt.NoLimit, true
 	c.Imports, c.Mappings, c.Authorization = nil, nil, jwt.ExternalAuthorization{}
 	c.Exports = jwt.Exports{{Subject: jwt.Subject(p.Out), Type: jwt.Stream, TokenReq: true}}
 	for _, subject := range p.Services {
 		c.Exports.Add(&jwt.Export{Subject: jwt.Subject(subject), Type: jwt.Service, TokenReq: true, ResponseThreshold: time.Hour})
 	}
-	if visitor != nil {
+	if restoreAccount != nil {
 		in := &jwt.Import{Subject: jwt.Subject(p.In), Type: jwt.Stream}
-		in.Account, _ = visitor.PublicKey()
-		if in.Token, err = SignActivation(visitor, "", c.Subject, in.Subject, in.Type, now); err != nil {
+		in.Account, _ = restoreAccount.PublicKey()
+		if in.Token, err = SignActivation(restoreAccount, "", c.Subject, in.Subject, in.Type, now); err != nil {
 			return "", err
 		}
 		c.Limits.Imports, c.Imports = jwt.NoLimit, jwt.Imports{in}
 		p.makeRoom(&c.Limits.JetStreamLimits)
 	}
-	return d.signAccount(c, later(now, max(c.IssuedAt, newest(held...))))
+	return d.signAccount(c, later(now, max(c.IssuedAt, lastIssued(serverJWTs...))))
 }
 
 func (d *Dir) signAccount(c *jwt.AccountClaims, now time.Time) (string, error) {
@@ -90,8 +90,8 @@ func (d *Dir) signAccount(c *jwt.AccountClaims, now time.Time) (string, error) {
 	return d.sealAsOperator(text)
 }
 
-// Visitor creates a temporary account that imports the passage of a shut account, with the services under prefix. It is not stored, and
-// expires at until. The returned key signs its users, and the caller wipes it.
+// Visitor creates a restore account: a temporary account that imports what the blocked account a exports, with the services under prefix. The new
+// account is not stored, and expires at until. The returned key signs its users, and the caller wipes the key.
 func (d *Dir) Visitor(a *Account, p Passage, prefix string, now, until time.Time, rand io.Reader) (nkeys.KeyPair, string, error) {
 	key, public, err := newKey(nkeys.PrefixByteAccount, rand)
 	if err != nil {
@@ -122,13 +122,12 @@ func (d *Dir) Visitor(a *Account, p Passage, prefix string, now, until time.Time
 	return key, token, nil
 }
 
-// Reopen returns an account's JWT. If the servers have a later one, such as the JWT that shut the account, it signs the account again with
-// a newer date.
-func (d *Dir) Reopen(a *Account, held []string, now time.Time) (string, error) {
+// Reopen returns the JWT that allows connections again. If a server's JWT, such as the blocking JWT, is not older, it signs the account anew.
+func (d *Dir) Reopen(a *Account, serverJWTs []string, now time.Time) (string, error) {
 	last := int64(0)
-	for _, token := range held {
+	for _, token := range serverJWTs {
 		if token != a.JWT {
-			last = max(last, newest(token))
+			last = max(last, lastIssued(token))
 		}
 	}
 	if last < a.Claims.IssuedAt {
@@ -137,11 +136,11 @@ func (d *Dir) Reopen(a *Account, held []string, now time.Time) (string, error) {
 	return d.Redate(a, later(now, last))
 }
 
-// Redate signs an account again as it is, with a later date, and stores the result.
+// Redate signs an account's unchanged claims again with a later date, and stores the result.
 func (d *Dir) Redate(a *Account, now time.Time) (string, error) {
 	token, err := d.signAgain(a.JWT, later(now, a.Claims.IssuedAt))
 	if err == nil {
-		err = d.writeMerged(a, a.follow(nil))
+		err = d.writeMerged(a, a.nextState(nil))
 	}
 	if err == nil {
 		_, err = d.write(accountRel(a.Space, a.Account), []byte(token))

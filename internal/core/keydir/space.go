@@ -28,13 +28,13 @@ type SpaceInfo struct {
 	Plane    bool              `yaml:"plane,omitempty"`    // only the plane issues credentials to principals; older releases reject this field
 	CutAt    int64             `yaml:"cut_at,omitempty"`   // time of the cutover from an earlier contract, in Unix seconds
 	Limits   Limits            `yaml:"limits,omitempty"`
-	Shares   bool              `yaml:"shares,omitempty"` // the plane bounds the messages, and charges them to their senders
+	Shares   bool              `yaml:"shares,omitempty"` // the plane limits the messages, and counts them against their senders
 
-	// LedgerFirst refuses a host credential that cannot be entered in the ledger. A space gets it with its plane.
+	// LedgerFirst refuses a host credential that cannot be entered in the ledger. It is set when the space gets its plane.
 	LedgerFirst bool `yaml:"ledger_first,omitempty"`
 
-	// Away is the reason why the space may not be served, minted for or provisioned here, such as "it has moved to DIR". Older releases
-	// reject this field.
+	// Away is set while the space is migrating: it has moved, or is being moved or restored. It is the reason why the space may not be served,
+	// minted for or provisioned here, such as "it has moved to DIR". Older releases reject this field.
 	Away string `yaml:"away,omitempty"`
 }
 
@@ -60,7 +60,7 @@ func (s SpaceInfo) check() error {
 
 func spaceRel(space string) string { return filepath.Join("spaces", space, spaceFile) }
 
-// Space reads a space's record strictly; an absent one is ErrNotFound.
+// Space reads a space's space.yaml, and refuses unknown fields. It returns ErrNotFound if the file does not exist.
 func (d *Dir) Space(space string) (SpaceInfo, error) {
 	if err := checkName("space", space); err != nil {
 		return SpaceInfo{}, err

@@ -18,24 +18,24 @@ import (
 // It checks the pid and ports files by their process's start time, command line and configuration, where /proc has them, and by the INFO at
 // their URL. It misses a server whose process and listener are both hidden, as in a container, or whose configuration has no pid_file.
 func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
-	claims, err := d.claims()
+	found, err := d.processFiles()
 	if err != nil {
 		return nil, err
 	}
 	listen, written := d.address()
-	mine := []string{written, ServerOptions{}.withDefaults(d.SignerKey()).ServerName}
+	ownNames := []string{written, ServerOptions{}.withDefaults(d.SignerKey()).ServerName}
 	var locked error
-	for _, c := range claims {
+	for _, c := range found {
 		s := d.judge(c)
 		r, name := c.dial(ctx)
-		named := r != nil && name != "" && (name == mine[0] || name == mine[1])
+		named := r != nil && name != "" && (name == ownNames[0] || name == ownNames[1])
 		switch {
 		case r != nil && (s == certain || s == likely && named):
 			r.Stock = true
 			return r, nil
-		case s != stale || named: // named: a server on another machine or in a container, whose process is invisible
+		case s != ended || named: // named: a server on another machine or in a container, whose process is invisible
 			if locked == nil || r != nil { // a process may have two files; prefer the one with the URL
-				locked = d.claimed(c, r)
+				locked = d.lockedError(c, r)
 			}
 		}
 	}
@@ -50,8 +50,8 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 	return nil, nil
 }
 
-// claimed returns the ErrLocked error for a pid or ports file whose server may still be running.
-func (d *Dir) claimed(c claim, r *Running) error {
+// lockedError returns the ErrLocked error for a pid or ports file whose server may still be running.
+func (d *Dir) lockedError(c processFile, r *Running) error {
 	path := d.join(c.file)
 	if c.pid == 0 {
 		return exit.WithHint(fmt.Errorf("%s: %w: %s holds no readable process id", d.path, ErrLocked, path),
@@ -66,7 +66,7 @@ func (d *Dir) claimed(c claim, r *Running) error {
 }
 
 // dial tries the URLs from a ports file, and returns the first server that answers and its name.
-func (c claim) dial(ctx context.Context) (r *Running, name string) {
+func (c processFile) dial(ctx context.Context) (r *Running, name string) {
 	for _, text := range c.urls {
 		u, err := url.Parse(text)
 		if err != nil || u.Scheme != "nats" && u.Scheme != "tls" || u.Port() == "" {
@@ -79,8 +79,8 @@ func (c claim) dial(ctx context.Context) (r *Running, name string) {
 	return nil, ""
 }
 
-// blockStockServer creates a directory at the pid file's path, so that a stock server exits before it opens a store. An existing pid file
-// is moved aside, checked again now that no server can write it, and removed if stale.
+// blockStockServer creates a directory at the pid file's path, so that a stock server exits before it opens a store. An existing pid file is moved
+// aside, checked again now that no server can write it, and removed if its process has ended.
 func (d *Dir) blockStockServer() error {
 	path, aside := d.join(pidFile), d.join(files.TmpPrefix+pidFile+files.TmpSuffix)
 	if isDir(path) {
@@ -93,7 +93,7 @@ func (d *Dir) blockStockServer() error {
 	}
 	if err := os.Mkdir(path, files.DirMode); err != nil {
 		if errors.Is(err, fs.ErrExist) {
-			return d.claimed(claim{file: pidFile}, nil)
+			return d.lockedError(processFile{file: pidFile}, nil)
 		}
 		return fmt.Errorf("pid file: %w", err)
 	}
@@ -101,11 +101,11 @@ func (d *Dir) blockStockServer() error {
 		return nil
 	}
 	c, err := readPID(aside)
-	if err == nil && d.judge(c) == stale {
+	if err == nil && d.judge(c) == ended {
 		return os.Remove(aside)
 	}
 	c.file = pidFile
-	return errors.Join(d.claimed(c, nil), err, os.Remove(path), files.Rename(aside, path))
+	return errors.Join(d.lockedError(c, nil), err, os.Remove(path), files.Rename(aside, path))
 }
 
 // unblockStockServer lets a stock server start again.

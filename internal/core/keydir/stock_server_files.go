@@ -14,9 +14,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
-// claim is a pid or ports file, which suggests that a stock nats-server runs on the directory. The server writes its pid file before it
-// opens its stores, and never removes it. It writes its ports file once it listens, and removes it on a clean shutdown.
-type claim struct {
+// processFile is a pid or ports file, which suggests that a stock nats-server runs on the directory. The server writes its pid file before it opens
+// its stores, and never removes it. It writes its ports file once it listens, and removes it on a clean shutdown.
+type processFile struct {
 	file  string    // relative to the directory
 	pid   int       // 0 if the file has none
 	wrote time.Time // when the file was last written
@@ -24,9 +24,9 @@ type claim struct {
 	urls  []string  // client URLs, if known
 }
 
-// claims reads the pid file and the ports files. The pid file is not enough, because a second server that fails to start overwrites it.
-func (d *Dir) claims() ([]claim, error) {
-	var out []claim
+// processFiles reads the pid file and the ports files. The pid file is not enough, because a second server that fails to start overwrites it.
+func (d *Dir) processFiles() ([]processFile, error) {
+	var out []processFile
 	c, err := readPID(d.join(pidFile))
 	if err == nil {
 		c.file = pidFile
@@ -62,31 +62,31 @@ func (d *Dir) claims() ([]claim, error) {
 }
 
 // readPID reads a pid file. The pid is 0 if the file is being written, was cut short by a crash, or belongs to another user.
-func readPID(path string) (claim, error) {
+func readPID(path string) (processFile, error) {
 	info, err := os.Stat(path)
 	if err != nil {
-		return claim{}, err
+		return processFile{}, err
 	}
 	text, err := readRegular(path)
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
-		return claim{}, err
+		return processFile{}, err
 	}
 	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || pid < 1 {
 		pid = 0
 	}
-	return claim{pid: pid, wrote: info.ModTime()}, nil
+	return processFile{pid: pid, wrote: info.ModTime()}, nil
 }
 
 // readPorts reads a ports file. A half-written file yields no URLs.
-func (d *Dir) readPorts(name string) (claim, error) {
+func (d *Dir) readPorts(name string) (processFile, error) {
 	info, err := os.Stat(d.join(name))
 	if err != nil {
-		return claim{}, err
+		return processFile{}, err
 	}
 	text, err := readRegular(d.join(name))
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
-		return claim{}, err
+		return processFile{}, err
 	}
 	var ports struct {
 		Nats []string `json:"nats"`
@@ -94,7 +94,7 @@ func (d *Dir) readPorts(name string) (claim, error) {
 	if json.Unmarshal(text, &ports) != nil {
 		ports.Nats = nil
 	}
-	return claim{file: name, wrote: info.ModTime(), urls: ports.Nats}, nil
+	return processFile{file: name, wrote: info.ModTime(), urls: ports.Nats}, nil
 }
 
 func isDir(path string) bool {
@@ -107,7 +107,7 @@ type verdict int
 
 const (
 	doubtful verdict = iota // it may be running, so no second broker may start
-	stale                   // the server's process has ended
+	ended                   // the server's process has ended
 	likely                  // it runs if the server at its URL has the broker's name
 	certain                 // the process was started with a configuration of this directory
 )
@@ -115,23 +115,23 @@ const (
 // clockSlack allows for the coarse resolution of boot and file times.
 const clockSlack = 2 * time.Second
 
-// judge decides whether a claim's process still runs. Pids are reused, so a live process is taken for another one if it started after the
-// file was written and its command line is not that of this directory's server. Both are required: the clock may have been set, and a
+// judge decides whether the server that wrote a file still runs. Pids are reused, so a live process counts as a different process if it started
+// after the file was written and its command line does not run this directory's server. Both are required: the clock may have been set, and a
 // wrapper may hide the command line.
-func (d *Dir) judge(c claim) verdict {
+func (d *Dir) judge(c processFile) verdict {
 	if c.pid == 0 {
 		boot, ok := bootTime()
 		if ok && c.wrote.Add(clockSlack).Before(boot) {
-			return stale
+			return ended
 		}
 		return doubtful
 	}
 	if c.pid == os.Getpid() { // this process is not a stock server
-		return stale
+		return ended
 	}
 	p := lookUp(c.pid)
 	if !p.alive {
-		return stale
+		return ended
 	}
 	late := p.known && p.began.After(c.wrote.Add(clockSlack))
 	switch d.serves(p, c.exe) {
@@ -142,7 +142,7 @@ func (d *Dir) judge(c claim) verdict {
 		return certain
 	case no:
 		if late {
-			return stale
+			return ended
 		}
 		return doubtful
 	default:

@@ -32,9 +32,10 @@ func (d *Dir) SystemClaims() *jwt.AccountClaims {
 
 // MergedSystem is [Dir.SystemClaims] with the revocations of the servers' JWTs, and with the keys that other copies of the directory have
 // added to renew their credentials.
-func (d *Dir) MergedSystem(held []string) (*jwt.AccountClaims, error) {
-	c, signed := d.SystemClaims(), d.Signed(d.system.Subject, held)
-	last := time.Unix(max(c.IssuedAt, newest(signed...)), 0)
+func (d *Dir) MergedSystem(serverJWTs []string) (*jwt.AccountClaims, error) {
+	c := d.SystemClaims()
+	signed := d.Signed(d.system.Subject, serverJWTs)
+	last := time.Unix(max(c.IssuedAt, lastIssued(signed...)), 0)
 	for _, token := range signed {
 		if other := d.renewedIn(token); other != nil {
 			joinRenewals(c, other, last)
@@ -54,29 +55,29 @@ func (d *Dir) renewedIn(token string) *jwt.AccountClaims {
 }
 
 // SystemAhead reports whether another copy of the directory, or another program, has changed more of the system account than revocations and
-// renewals. Such changes are not merged. For a guest that is always so.
-func (d *Dir) SystemAhead(held []string) bool {
+// renewals. Such changes are not merged. Under an external operator, the result is always true.
+func (d *Dir) SystemAhead(serverJWTs []string) bool {
 	if d.Guest() {
 		return true
 	}
 	own := revisionOf(d.loaded[1])
-	return slices.ContainsFunc(d.Signed(d.system.Subject, held), func(token string) bool {
+	return slices.ContainsFunc(d.Signed(d.system.Subject, serverJWTs), func(token string) bool {
 		switch tag := revisionOf(token); {
 		case tag == own:
-			return newest(token) > d.system.IssuedAt && d.renewedIn(token) == nil
+			return lastIssued(token) > d.system.IssuedAt && d.renewedIn(token) == nil
 		case revisionNumber(tag) >= revisionNumber(own):
 			return true
 		}
 		// An earlier release leaves no revision when it rotates the key.
 		trusted := slices.ContainsFunc(d.SystemSigners(), func(key string) bool { return SignedBy(token, key) })
-		return !trusted && newest(token) > d.system.IssuedAt
+		return !trusted && lastIssued(token) > d.system.IssuedAt
 	})
 }
 
-// SystemWith returns the JWT that has the claims of [Dir.MergedSystem]: the latest of the directory's and the servers', if that has them all.
-// It returns "" if one must be signed.
-func (d *Dir) SystemWith(held []string) (string, error) {
-	c, err := d.MergedSystem(held)
+// SystemWith returns the newest JWT of the directory and the servers, if it has the claims of [Dir.MergedSystem]. Otherwise it returns "", and the
+// caller must sign a new JWT.
+func (d *Dir) SystemWith(serverJWTs []string) (string, error) {
+	c, err := d.MergedSystem(serverJWTs)
 	if err != nil {
 		return "", err
 	}
@@ -85,26 +86,26 @@ func (d *Dir) SystemWith(held []string) (string, error) {
 		return "", err
 	}
 	delete(want, position{claim: tags, name: revisionOf(d.loaded[1])})
-	all := append([]string{d.loaded[1]}, d.Signed(c.Subject, held)...)
+	all := append([]string{d.loaded[1]}, d.Signed(c.Subject, serverJWTs)...)
 	for _, token := range all {
 		has, err := tokenEntries(token)
-		if err == nil && newest(token) == newest(all...) && revisionOf(token) == revisionOf(d.loaded[1]) && len(has.diff(want)) == 0 {
+		if err == nil && lastIssued(token) == lastIssued(all...) && revisionOf(token) == revisionOf(d.loaded[1]) && len(has.diff(want)) == 0 {
 			return token, nil
 		}
 	}
 	return "", nil
 }
 
-// MergeSystem stores the claims of [Dir.MergedSystem] with more revocations. taken lists the other changes that it has taken over.
-func (d *Dir) MergeSystem(held []string, more jwt.RevocationList, now time.Time) (taken []string, err error) {
+// MergeSystem stores the claims of [Dir.MergedSystem], plus the revocations in more. taken lists the changes other than revocations.
+func (d *Dir) MergeSystem(serverJWTs []string, more jwt.RevocationList, now time.Time) (taken []string, err error) {
 	was := d.loaded[1]
-	c, err := d.MergedSystem(held)
+	c, err := d.MergedSystem(serverJWTs)
 	if err != nil {
 		return nil, err
 	}
-	token, err := d.SystemWith(held)
+	token, err := d.SystemWith(serverJWTs)
 	if added := KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: more}); err == nil && (token == "" || added > 0) {
-		token, err = d.signAccount(c, later(now, max(c.IssuedAt, newest(d.Signed(c.Subject, held)...))))
+		token, err = d.signAccount(c, later(now, max(c.IssuedAt, lastIssued(d.Signed(c.Subject, serverJWTs)...))))
 	}
 	if err != nil {
 		return nil, err
@@ -112,33 +113,33 @@ func (d *Dir) MergeSystem(held []string, more jwt.RevocationList, now time.Time)
 	if _, err := d.write(systemFile, []byte(token)); err != nil {
 		return nil, err
 	}
-	taken, err = takenOver(was, token)
+	taken, err = systemDiff(was, token)
 	return slices.DeleteFunc(taken, func(line string) bool { return strings.HasPrefix(line, revocations) }), errors.Join(err, d.load())
 }
 
-// ReviseSystem is [Dir.WriteSystem] for the claims of [Dir.MergedSystem], after edit has changed them. The result supersedes all JWTs in held.
-func (d *Dir) ReviseSystem(held []string, edit func(*jwt.AccountClaims), now time.Time) error {
-	c, err := d.MergedSystem(held)
+// ReviseSystem calls edit on the claims of [Dir.MergedSystem], and writes them like [Dir.WriteSystem]. The result supersedes all serverJWTs.
+func (d *Dir) ReviseSystem(serverJWTs []string, edit func(*jwt.AccountClaims), now time.Time) error {
+	c, err := d.MergedSystem(serverJWTs)
 	if err != nil {
 		return err
 	}
 	edit(c)
-	return d.writeSystem(c, d.Signed(c.Subject, held), now)
+	return d.writeSystem(c, d.Signed(c.Subject, serverJWTs), now)
 }
 
 // ReloadSystem reads the system account again: another command may have changed it before this one got the lock.
 func (d *Dir) ReloadSystem() error { return d.load() }
 
-// WriteSystem signs the claims as the next revision of the system account, and removes the seeds of the scoped keys that it loses.
+// WriteSystem signs the claims as the next revision of the system account, and removes the seeds of the scoped keys that c no longer has.
 func (d *Dir) WriteSystem(c *jwt.AccountClaims, now time.Time) error {
 	return d.writeSystem(c, nil, now)
 }
 
-func (d *Dir) writeSystem(c *jwt.AccountClaims, held []string, now time.Time) error {
-	revision := AccountSpec{Held: held, Now: now}.nextRevision(&Account{JWT: d.loaded[1]}, slices.Sorted(maps.Keys(c.SigningKeys)))
+func (d *Dir) writeSystem(c *jwt.AccountClaims, serverJWTs []string, now time.Time) error {
+	revision := AccountSpec{Held: serverJWTs, Now: now}.nextRevision(&Account{JWT: d.loaded[1]}, slices.Sorted(maps.Keys(c.SigningKeys)))
 	c.Tags = slices.DeleteFunc(slices.Clone(c.Tags), func(tag string) bool { return strings.HasPrefix(tag, revisionTag) })
 	c.Tags.Add(revision)
-	token, err := d.signAccount(c, later(now, max(d.system.IssuedAt, c.IssuedAt, newest(held...))))
+	token, err := d.signAccount(c, later(now, max(d.system.IssuedAt, c.IssuedAt, lastIssued(serverJWTs...))))
 	if err != nil {
 		return err
 	}

@@ -19,14 +19,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// The rescue credential may only read and push the system account, and hear the pushes of others. It lets a directory renew creds/ after
+// The rescue credential may only read and push the system account, and subscribe to other programs' pushes. It lets a directory renew creds/ after
 // those files have expired. It is not in creds/, which people copy to other machines.
 const (
 	rescueFile     = "rescue.creds"
 	rescueLifetime = 5 * 365 * 24 * time.Hour
 
-	// formerFile has the credential that could push the system account before the rescue credential was made. A broker that has missed
-	// that renewal accepts no other. It is encoded, so that audit and doctor do not report its expiry.
+	// formerFile has the credential that pushed the system account before the current rescue credential was made. A broker that missed that renewal
+	// accepts only the former credential. The file is encoded, so that audit and doctor do not report its expiry.
 	formerFile = "rescue.former"
 	probeFile  = systemFile + ".renewing"
 )
@@ -48,7 +48,7 @@ func (d *Dir) Rescuers() (all []files.File) {
 		}
 	}
 	var former []byte
-	if there, _ := d.readNote(formerFile, &former); there { // a damaged file is as good as none
+	if there, _ := d.readJSON(formerFile, &former); there { // a damaged file counts as missing
 		all = append(all, files.File{Path: d.join(formerFile), Data: former})
 	}
 	return all
@@ -90,8 +90,8 @@ func mintLike(c *jwt.UserClaims, signer nkeys.KeyPair, o Options) ([]byte, error
 	return jwt.FormatUserConfig(token, seed)
 }
 
-// systemUsers returns the claims of the rescue credential and of the files in creds/, by relative path. It skips files that the directory
-// cannot have minted: unreadable ones, those of other accounts or of scoped keys, and those without an expiry.
+// systemUsers returns the claims of the rescue credential and of the files in creds/, by relative path. It skips credentials that the directory
+// cannot have minted: they are unreadable, belong to another account or to a scoped key, or never expire.
 func (d *Dir) systemUsers() map[string]*jwt.UserClaims {
 	names, _ := d.ListCreds("") // a command that needs a missing file reports it
 	rels := []string{rescueFile}
@@ -117,9 +117,9 @@ func (d *Dir) SystemDue(now time.Time) (creds, rescue bool) {
 	return d.dueIn(d.system, d.systemUsers(), now)
 }
 
-// Widen makes creds/ due, and makes the next renewal add a subject to those that a profile's credential may publish to.
+// Widen makes creds/ due for renewal, and makes that renewal allow the credential of a profile to publish to one more subject.
 func Widen(d *Dir, profile, subject string) {
-	d.wider = map[string]string{filepath.Join("creds", profile+credsSuffix): subject}
+	d.extraPublish = map[string]string{filepath.Join("creds", profile+credsSuffix): subject}
 }
 
 func (d *Dir) dueIn(system *jwt.AccountClaims, users map[string]*jwt.UserClaims, now time.Time) (creds, rescue bool) {
@@ -127,20 +127,20 @@ func (d *Dir) dueIn(system *jwt.AccountClaims, users map[string]*jwt.UserClaims,
 	for rel, c := range users {
 		due := halfUsed(c, now) || !system.SigningKeys.Contains(c.Issuer)
 		if rel == rescueFile {
-			rescue = due || !c.Sub.Allow.Contains(PushSubjects()[0]) // that of an earlier release cannot hear pushes
+			rescue = due || !c.Sub.Allow.Contains(PushSubjects()[0]) // an earlier release's credential cannot subscribe to pushes
 		} else {
-			creds = creds || due || d.wider[rel] != "" && !c.Pub.Allow.Contains(d.wider[rel])
+			creds = creds || due || d.extraPublish[rel] != "" && !c.Pub.Allow.Contains(d.extraPublish[rel])
 		}
 	}
 	return creds, rescue
 }
 
-// expiryTag begins the tag of the system account that says when the last credential of a signing key expires. The tag is in the JWT, so
+// expiryTag returns the prefix of the system account's tag that says when the last credential of a signing key expires. The tag is in the JWT, so
 // that every copy of the directory can remove the key afterwards. Tags are lower case.
 func expiryTag(key string) string { return "cotalctl-key:" + strings.ToLower(key[:13]) + ":" }
 
-// noteExpiry records that a signing key is needed at least until the given time, and returns until when it is needed.
-func noteExpiry(c *jwt.AccountClaims, key string, until int64) int64 {
+// recordExpiry records that a signing key is needed at least until the given time, and returns until when it is needed.
+func recordExpiry(c *jwt.AccountClaims, key string, until int64) int64 {
 	c.Tags = slices.DeleteFunc(slices.Clone(c.Tags), func(tag string) bool {
 		text, found := strings.CutPrefix(tag, expiryTag(key))
 		if at, err := strconv.ParseInt(text, 10, 64); found && err == nil {
@@ -157,20 +157,20 @@ func noteExpiry(c *jwt.AccountClaims, key string, until int64) int64 {
 // dropExpiredKeys removes the signing keys whose credentials have all expired.
 func dropExpiredKeys(c *jwt.AccountClaims, now time.Time) {
 	for _, key := range plainSigners(c) {
-		if until := noteExpiry(c, key, 0); until > 0 && expired(until, now) {
+		if until := recordExpiry(c, key, 0); until > 0 && expired(until, now) {
 			c.SigningKeys.Remove(key)
 			c.Tags.Remove(expiryTag(key) + strconv.FormatInt(until, 10))
 		}
 	}
 }
 
-// joinRenewals adds to c the signing keys that have an expiry in other, and drops those that are no longer needed.
+// joinRenewals adds to c the signing keys that have an expiry in other, and drops the keys that are no longer needed.
 func joinRenewals(c, other *jwt.AccountClaims, now time.Time) {
 	had := slices.Clone(c.Tags)
 	for _, key := range plainSigners(other) {
-		if until := noteExpiry(other, key, 0); until > 0 {
+		if until := recordExpiry(other, key, 0); until > 0 {
 			c.SigningKeys.Add(key)
-			noteExpiry(c, key, until)
+			recordExpiry(c, key, until)
 		}
 	}
 	if slices.ContainsFunc(c.Tags, func(tag string) bool { return !had.Contains(tag) }) {
@@ -181,15 +181,15 @@ func joinRenewals(c, other *jwt.AccountClaims, now time.Time) {
 // Renewal is the next JWT of the system account, and the credentials that depend on it.
 type Renewal struct {
 	JWT   string
-	Taken []string // what the servers' JWT has changed since the directory's
+	Taken []string // the changes that were taken over from the servers' JWT
 	files map[string][]byte
 }
 
-// DraftRenewal adds a signing key to the newest JWT of the system account, mints the credentials that are due, and discards the key's seed.
-// held are the servers' JWTs. It removes only keys whose credentials have all expired, so a renewal disconnects nobody. It only tests
-// that the directory has room.
-func (d *Dir) DraftRenewal(held []string, now time.Time, rand io.Reader) (*Renewal, error) {
-	c, taken, err := d.newestSystem(held, now)
+// DraftRenewal adds a signing key to the newest JWT of the system account, mints the credentials that are due, and discards the key's seed. It
+// removes only keys whose credentials have all expired, so a renewal disconnects no client. It stores nothing, but tests that the disk has room for
+// the result.
+func (d *Dir) DraftRenewal(serverJWTs []string, now time.Time, rand io.Reader) (*Renewal, error) {
+	c, taken, err := d.newestSystem(serverJWTs, now)
 	if err != nil {
 		return nil, err
 	}
@@ -203,11 +203,11 @@ func (d *Dir) DraftRenewal(held []string, now time.Time, rand io.Reader) (*Renew
 	for _, rel := range sorted.Keys(users) {
 		old := users[rel]
 		if c.SigningKeys.Contains(old.Issuer) {
-			noteExpiry(c, old.Issuer, old.Expires)
+			recordExpiry(c, old.Issuer, old.Expires)
 		}
 		if creds && rel != rescueFile {
-			old.Pub.Allow.Add(d.wider[rel]) // it ignores ""
-			noteExpiry(c, signing, now.Unix()+old.Expires-old.IssuedAt)
+			old.Pub.Allow.Add(d.extraPublish[rel]) // Add ignores ""
+			recordExpiry(c, signing, now.Unix()+old.Expires-old.IssuedAt)
 			if r.files[rel], err = mintLike(old, signer, o); err != nil {
 				return nil, err
 			}
@@ -217,7 +217,7 @@ func (d *Dir) DraftRenewal(held []string, now time.Time, rand io.Reader) (*Renew
 		if former := d.Rescuers(); len(former) > 0 {
 			r.files[formerFile], _ = json.Marshal(former[0].Data) // bytes always encode
 		}
-		noteExpiry(c, signing, now.Add(rescueLifetime).Unix())
+		recordExpiry(c, signing, now.Add(rescueLifetime).Unix())
 		if r.files[rescueFile], err = mintRescue(SystemIssuer{c.Subject, signer}, o); err != nil {
 			return nil, err
 		}
@@ -225,27 +225,27 @@ func (d *Dir) DraftRenewal(held []string, now time.Time, rand io.Reader) (*Renew
 	if creds || rescue {
 		c.SigningKeys.Add(signing)
 	}
-	if u := d.admitted; u != nil {
+	if u := d.admittedUser; u != nil {
 		c.SigningKeys.Add(u.Issuer)
-		noteExpiry(c, u.Issuer, u.Expires)
+		recordExpiry(c, u.Issuer, u.Expires)
 	}
 	dropExpiredKeys(c, now)
-	if r.JWT, err = d.signAccount(c, later(now, max(c.IssuedAt, newest(d.Signed(c.Subject, held)...)))); err != nil {
+	if r.JWT, err = d.signAccount(c, later(now, max(c.IssuedAt, lastIssued(d.Signed(c.Subject, serverJWTs)...)))); err != nil {
 		return nil, err
 	}
-	// Otherwise each attempt on a full disk would add a key to the servers' JWT.
+	// Test for disk space before the push. Otherwise each attempt on a full disk would add a key to the servers' JWT.
 	_, err = d.write(probeFile, make([]byte, len(r.JWT)+len(r.files)<<12))
 	return r, errors.Join(err, d.remove(probeFile))
 }
 
-// newestSystem returns the claims that a renewal starts from: those of [Dir.MergedSystem], or the servers' if they are ahead. It also lists
-// how they differ from the directory's.
-func (d *Dir) newestSystem(held []string, now time.Time) (c *jwt.AccountClaims, diff []string, err error) {
-	if c, err = d.MergedSystem(held); err != nil {
+// newestSystem returns the claims that a renewal starts from: the result of [Dir.MergedSystem], or the servers' claims if the servers are ahead.
+// diff lists how they differ from the directory's claims.
+func (d *Dir) newestSystem(serverJWTs []string, now time.Time) (c *jwt.AccountClaims, diff []string, err error) {
+	if c, err = d.MergedSystem(serverJWTs); err != nil {
 		return nil, nil, err
 	}
-	last, revoked := d.Newest(d.System(), held, now)
-	if d.SystemAhead(held) {
+	last, revoked := d.Newest(d.System(), serverJWTs, now)
+	if d.SystemAhead(serverJWTs) {
 		if c, err = d.decodeAccount(last); err != nil {
 			return nil, nil, err
 		}
@@ -256,12 +256,12 @@ func (d *Dir) newestSystem(held []string, now time.Time) (c *jwt.AccountClaims, 
 	if c.SigningKeys == nil {
 		c.SigningKeys = jwt.SigningKeys{}
 	}
-	diff, err = takenOver(d.loaded[1], last)
+	diff, err = systemDiff(d.loaded[1], last)
 	return c, diff, err
 }
 
-// takenOver returns how the next JWT of the system account differs, without the bookkeeping of renewals.
-func takenOver(was, next string) ([]string, error) {
+// systemDiff returns plan lines for the differences between two JWTs of the system account, except for expiry tags.
+func systemDiff(was, next string) ([]string, error) {
 	diff, err := (&Account{JWT: next}).DiffAccount(was)
 	return slices.DeleteFunc(diff, func(line string) bool { return strings.Contains(line, "cotalctl-key:") }), err
 }
@@ -287,7 +287,7 @@ func (d *Dir) CommitRenewal(r *Renewal) error {
 	return errors.Join(err, d.load())
 }
 
-// withSystemRevocations adds to a JWT of the system account the revocations that the directory has got since it was signed.
+// withSystemRevocations adds to a JWT of the system account the revocations that the directory has stored since that JWT was signed.
 func (d *Dir) withSystemRevocations(token string) (string, error) {
 	c, err := d.decodeAccount(token)
 	if err != nil || KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: d.system.Revocations}) == 0 {
@@ -299,11 +299,11 @@ func (d *Dir) withSystemRevocations(token string) (string, error) {
 // FollowRenewals stores the renewals and revocations that other copies have added to the servers' JWT of the system account.
 //
 // Deprecated: use [Dir.MergeSystem].
-func (d *Dir) FollowRenewals(held []string) (taken []string, err error) {
-	if d.SystemAhead(held) {
+func (d *Dir) FollowRenewals(serverJWTs []string) (taken []string, err error) {
+	if d.SystemAhead(serverJWTs) {
 		return nil, nil
 	}
-	return d.MergeSystem(held, nil, time.Time{})
+	return d.MergeSystem(serverJWTs, nil, time.Time{})
 }
 
 // onlyRenewed reports whether two JWTs are equal, except for revocations and the signing keys that have an expiry in either.

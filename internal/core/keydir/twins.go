@@ -9,23 +9,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 )
 
-// CheckTwins refuses a new space or account whose path differs only by case from another. accounts are ids, see [AccountID]. The directory
-// need not exist.
+// CheckTwins refuses a case collision: a new space or account whose path differs only by case from another path. accounts are ids, see [AccountID].
+// The directory need not exist.
 func CheckTwins(dir, space string, accounts ...string) error {
 	return claimAccounts(new(files.Paths), dir, space, accounts...)
 }
 
 func claimAccounts(paths *files.Paths, dir, space string, accounts ...string) error {
 	for _, id := range append([]string{""}, accounts...) {
-		if twins := paths.Claim(filepath.Join(dir, accountRel(space, id))); twins != nil {
-			return exit.Refused(fmt.Errorf("space %s: %s", space, twins), files.TwinHint)
+		if caseCollision := paths.Claim(filepath.Join(dir, accountRel(space, id))); caseCollision != nil {
+			return exit.Refused(fmt.Errorf("space %s: %s", space, caseCollision), files.TwinHint)
 		}
 	}
 	return nil
 }
 
-// CheckRestoredTwins is [CheckTwins] for the accounts of a backup. Twins within the backup are not new, so they are refused only on a disk
-// that cannot keep them apart.
+// CheckRestoredTwins is like [CheckTwins] for the accounts of a backup. Case collisions within the backup are not new, so it refuses them only on a
+// file system that ignores case.
 func CheckRestoredTwins(d *Dir, space string, accounts []string) error {
 	ignoresCase, err := d.exists(strings.ToUpper(operatorFile))
 	if err != nil {

@@ -27,8 +27,8 @@ func (s AccountSpec) untrust(c *jwt.AccountClaims, keys accountKeys) error {
 	return nil
 }
 
-// untrusted fails if s.Claims has put back a key from s.Untrust. Every later command would put it back too.
-func (s AccountSpec) untrusted(c *jwt.AccountClaims) error {
+// checkStillUntrusted fails if s.Claims has put back a key from s.Untrust. Every later command would put that key back too.
+func (s AccountSpec) checkStillUntrusted(c *jwt.AccountClaims) error {
 	for _, key := range s.Untrust {
 		if c.SigningKeys.Contains(key) {
 			return exit.WithHint(fmt.Errorf("account %s: %s is a scoped key of the space", c.Name, key), "remove it: cotalctl deprovision scoped NAME")
@@ -47,33 +47,33 @@ func (s AccountSpec) withUntrusted(removed []string) []string {
 	return slices.Compact(out)
 }
 
-// noteUntrusted records the keys as removed even if the account lacks them, because a writer with an older copy may bring them back.
-func (d *Dir) noteUntrusted(s AccountSpec, a *Account) error {
+// recordUntrusted records the keys as removed even if the account lacks them, because a writer with an older copy may bring them back.
+func (d *Dir) recordUntrusted(s AccountSpec, a *Account) error {
 	removed := s.withUntrusted(a.state.Removed)
 	if len(removed) == len(a.state.Removed) {
 		return nil
 	}
 	a.state.Removed = removed
-	return d.writeNote(mergedRel(a.Space, a.Account), mergeNote{mergeState: a.state})
+	return d.writeJSON(mergedRel(a.Space, a.Account), mergeRecord{mergeState: a.state})
 }
 
-// untrustedTag begins the tag that names a removed signing key of another program. With it, copies of the directory do not bring the key
-// back. Tags are lower case.
+// untrustedTag is the prefix of a tag that names a signing key which another program added and a directory removed. The tag keeps copies of the
+// directory from bringing the key back. Tags are lower case.
 const untrustedTag = "cotalctl-untrusted:"
 
-// untrustedBy returns the key that an entry denies, or "".
-func untrustedBy(p position) string {
+// untrustedKey returns the signing key that an entry names if the entry is an untrusted tag, and otherwise "".
+func untrustedKey(p position) string {
 	if key, is := strings.CutPrefix(p.name, untrustedTag); is && p.claim == tags {
 		return strings.ToUpper(key)
 	}
 	return ""
 }
 
-// markUntrusted adds to e the tags of all versions, and a tag for each of the keys that a version trusts.
+// markUntrusted copies the untrusted tags of all versions to e. It also adds such a tag for each of keys that some version still trusts.
 func (e entries) markUntrusted(keys []string, versions ...entries) {
 	for _, version := range versions {
 		for p, value := range version {
-			if untrustedBy(p) != "" {
+			if untrustedKey(p) != "" {
 				e[p] = value
 			} else if p.claim == signingKeys && slices.Contains(keys, p.name) {
 				tag := untrustedTag + strings.ToLower(p.name)
@@ -83,18 +83,18 @@ func (e entries) markUntrusted(keys []string, versions ...entries) {
 	}
 }
 
-// joinUntrusted removes the keys that any version denies, unless the directory itself has added them.
+// joinUntrusted removes the signing keys that any version tags as untrusted, unless the directory itself has added them.
 func (m *threeWay) joinUntrusted(keys []string, last entries) {
-	m.next.markUntrusted(keys, last, m.held)
+	m.next.markUntrusted(keys, last, m.onServers)
 	for p := range m.next {
-		if key := untrustedBy(p); key != "" {
+		if key := untrustedKey(p); key != "" {
 			m.removed = append(m.removed, position{claim: signingKeys, name: key}.String())
 		}
 	}
 }
 
-// denyUntrusted removes some signing keys from e, and those that any of the account's JWTs denies.
-func (e entries) denyUntrusted(keys []string, tokens ...string) error {
+// removeUntrusted removes from e the given signing keys, and the keys that any of the account's JWTs tags as untrusted.
+func (e entries) removeUntrusted(keys []string, tokens ...string) error {
 	for _, token := range tokens {
 		version, err := tokenEntries(token)
 		if err != nil {
@@ -103,7 +103,7 @@ func (e entries) denyUntrusted(keys []string, tokens ...string) error {
 		e.markUntrusted(keys, version)
 	}
 	for p := range e {
-		if key := untrustedBy(p); key != "" {
+		if key := untrustedKey(p); key != "" {
 			delete(e, position{claim: signingKeys, name: key})
 		}
 	}
