@@ -21,8 +21,8 @@ var ErrNobody = errors.New("no server answers: this needs a server with a full r
 // SystemRequests returns the subjects that a [Link] publishes to.
 func SystemRequests() []string { return append(census.Requests(), claimsUpdate) }
 
-// lacking turns the error of a request into one that says what is missing.
-func lacking(subject string, err error) error {
+// explainRequest turns the error of a request into an error that says what is missing: a resolver or a permission.
+func explainRequest(subject string, err error) error {
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
 		return ErrNobody
@@ -32,12 +32,12 @@ func lacking(subject string, err error) error {
 	return err
 }
 
-// gather sends a request to the resolvers.
+// gather sends a request to the resolvers, and passes each answer to take.
 func (l *Link) gather(ctx context.Context, subject string, body []byte, wait time.Duration, take func([]byte) (bool, error)) error {
-	return lacking(subject, sysapi.Gather(ctx, cmp.Or(l.Pusher, l.Doctor), subject, body, wait, take))
+	return explainRequest(subject, sysapi.Gather(ctx, cmp.Or(l.Pusher, l.Doctor), subject, body, wait, take))
 }
 
-// audience returns the servers of a monitoring request.
+// audience returns the servers that a monitoring request goes to.
 func (l *Link) audience(wait time.Duration) census.Audience {
 	return census.Audience{Conn: l.Doctor, Servers: l.Servers, Wait: wait, Census: l.Census}
 }
@@ -46,7 +46,7 @@ func (l *Link) audience(wait time.Duration) census.Audience {
 func (l *Link) Count(ctx context.Context, wait time.Duration, now func() time.Time) error {
 	c, err := census.Take(ctx, l.Doctor, wait, now)
 	if err != nil {
-		return lacking(census.Requests()[0], err)
+		return explainRequest(census.Requests()[0], err)
 	}
 	servers := census.Names(c.Members())
 	if !maps.Equal(servers, l.Servers) {

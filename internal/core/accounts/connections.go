@@ -20,7 +20,7 @@ type LiveUser struct {
 	Name              string
 	Client            string // the name of the connection
 	Tags              []string
-	IssuedAt, Expires int64 // Unix seconds; 0: not known, or none
+	IssuedAt, Expires int64 // Unix seconds; 0 if unknown or not set
 
 	Subscriptions []subject.Entry // only from [Link.Subscribers]
 	Release       string          // the version of its server
@@ -34,10 +34,10 @@ func (l *Link) LiveUsers(ctx context.Context, account string) ([]LiveUser, error
 	return usersOf(all), err
 }
 
-// bytesPerSubscription is a generous size of one in a list of connections.
+// bytesPerSubscription is a high estimate of the size of one subscription in a list of connections.
 const bytesPerSubscription = 512
 
-// Subscribers is [Link.LiveUsers] with the subscriptions. It fails if their list might be too large for a leaf node connection.
+// Subscribers is like [Link.LiveUsers], but adds the subscriptions. It fails if the list might be too large for a leaf node connection.
 func (l *Link) Subscribers(ctx context.Context, account string) ([]LiveUser, error) {
 	if l.Doctor == nil {
 		return nil, errors.New("there is no login with which to list the connections")
@@ -75,7 +75,7 @@ func (l *Link) Connections(ctx context.Context, account string, subscriptions bo
 	options := map[string]any{"auth": true, "acc": account, "subscriptions_detail": subscriptions}
 	all, err := l.audience(l.Doctor.Opts.Timeout).Connections(ctx, census.AllConnections, options)
 	if err != nil {
-		return nil, fmt.Errorf("connections of account %s: %w", account, lacking(census.AllConnections, err))
+		return nil, fmt.Errorf("connections of account %s: %w", account, explainRequest(census.AllConnections, err))
 	}
 	return all, nil
 }

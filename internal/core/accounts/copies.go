@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// RefreshCopies updates the copies that nsc pull has made of the space's accounts in an operator's folder, so that the next nsc push undoes
-// nothing. It returns the names of those that somebody has edited: they get only the denials, and keep their edits.
+// RefreshCopies updates the account JWTs that nsc pull has copied into an operator's folder, so that the next nsc push undoes nothing. An
+// edited copy keeps its edits, and gets only the revocation set. RefreshCopies returns the names of the edited accounts.
 func (w *Writer) RefreshCopies(ctx context.Context, store string) (edited []string, err error) {
 	unlock, err := keydir.AwaitPushes(ctx, w.Dir, w.Wait)
 	if err != nil {
@@ -50,7 +50,7 @@ func (w *Writer) RefreshCopies(ctx context.Context, store string) (edited []stri
 				edited = append(edited, a.Name)
 			}
 		}
-		next, err := w.Dir.DenyOnly(a, []string{base}, w.denial.Users[a.Public], w.denial.Signers[a.Public], w.Now())
+		next, err := w.Dir.DenyOnly(a, []string{base}, w.revocationSet.Users[a.Public], w.revocationSet.Signers[a.Public], w.Now())
 		if err == nil && next != copied {
 			err = files.Replace(path, []byte(next))
 		}

@@ -1,6 +1,6 @@
-// Package accounts is the only one that changes, signs or pushes an account JWT (docs/design/keys.md#one-writer).
+// Package accounts owns every change, signature and push of an account JWT (docs/design/keys.md#one-writer). It must not touch streams, and
+// leaves the format of the directory's files to keydir. A [Link] connects to one group of joined servers.
 //
-// [Writer.Update] in writer.go changes the directory's record under a short lock, and uses no network. [Writer.Converge] in converge.go takes
-// nothing from the command: it merges what the servers have into the record, pushes what they lack, and reads back what each one enforces. A
-// [Link] leads to one group of joined servers. turn.go keeps runs from undoing each other.
+// [Writer.Update] edits the directory's accounts under a short lock, without the network. [Writer.Converge] then merges the servers' JWTs into
+// the directory, pushes what they lack, and reads back what each enforces. push_lock.go keeps runs from undoing each other.
 package accounts

@@ -12,27 +12,27 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// Link leads to servers that are joined by routes or gateways, so that one request reaches them all. It is not safe for concurrent use.
+// Link connects to servers that are joined by routes or gateways, so that one request reaches them all. It is not safe for concurrent use.
 type Link struct {
-	URL    string     // that the connections were made to
+	URL    string     // the address that the connections use
 	Pusher *nats.Conn // may push and look up account JWTs
 	Doctor *nats.Conn // may ask for ACCOUNTZ and CONNZ; if nil, only resolvers are read
-	Rescue bool       // Pusher may have the permission for the system account only
+	Rescue bool       // Pusher may be allowed to push only the system account
 	Local  Resolver   // a broker in this process; it replaces the connections
 
-	Servers map[string]string // names of the servers that must answer, by id; if empty, any will do
+	Servers map[string]string // names of the servers that must answer, by id; if empty, any server may answer
 	Census  *census.Census    // set by [Link.Count]
-	// Listener connects a user who may subscribe to [keydir.PushSubjects]. Without one, the pushes of others are not heard.
+	// Listener connects a user who may subscribe to [keydir.PushSubjects]. If it is nil, pushes by other programs go unnoticed.
 	Listener func() (*nats.Conn, error)
 
-	full     int                 // servers that answer lookups; 0 if none or not known
-	noFull   bool                // no server listens for lookups
-	caches   map[string]bool     // whether a server has a cache resolver, by id, as far as its answers have shown that
-	signers  map[string][]string // of the JWTs that were last read, by account
-	patience time.Duration       // see [Link.wait]
-	dated    time.Time           // the latest iat that was pushed to servers which refuse an older JWT
-	listener *nats.Conn
-	pushes   chan *nats.Msg
+	full       int                 // number of servers that answer lookups; 0 if none or not known
+	noFull     bool                // no server listens for lookups
+	caches     map[string]bool     // whether a server has a cache resolver, by id, as far as its answers have shown that
+	signers    map[string][]string // the issuers of the JWTs that were last read, by account
+	patience   time.Duration       // see [Link.wait]
+	latestDate time.Time           // the latest iat that was pushed to servers which refuse an older JWT
+	listener   *nats.Conn
+	pushes     chan *nats.Msg
 }
 
 // Resolver is the store of a broker in this process.
@@ -41,19 +41,19 @@ type Resolver interface {
 	PushAccount(ctx context.Context, accountJWT string) error
 }
 
-// longestLead is how far ahead quick changes can plausibly have dated a JWT. A later date comes from another clock.
-const longestLead = 10 * time.Second
+// maxAhead is how far into the future a series of quick changes can date a JWT. A later date comes from another machine's clock.
+const maxAhead = 10 * time.Second
 
-// Close closes the connections. Each change of an account is dated a second after the last, so a quick one is dated ahead. Close waits for
-// that date if the servers refuse older JWTs, because they would refuse the next push of a program such as nsc until then.
+// Close closes the connections. Each change of an account is dated at least a second after the last, so a JWT can have a future date. If the
+// servers refuse older JWTs, Close waits for that date, because until then they would refuse a push by a program such as nsc.
 func (l *Link) Close() {
 	for _, nc := range []*nats.Conn{l.Pusher, l.Doctor, l.listener} {
 		if nc != nil {
 			nc.Close()
 		}
 	}
-	if lead := time.Until(l.dated); lead <= longestLead {
-		time.Sleep(lead)
+	if ahead := time.Until(l.latestDate); ahead <= maxAhead {
+		time.Sleep(ahead)
 	}
 }
 
@@ -81,11 +81,11 @@ func (l *Link) MaxPayload() int {
 	return cmp.Or(l.Census.MaxPayload(), own)
 }
 
-// wait is how long a request waits for other servers after the first answer. It is short, so that a server that has just frozen does not hold
-// up the rest, and doubles whenever it was too short.
+// wait returns how long a request waits for other servers after the first answer. The time starts short, so that a frozen server does not delay
+// the others, and doubles whenever a server has not answered in time.
 func (l *Link) wait() time.Duration { return max(l.patience, 500*time.Millisecond) }
 
-// silent returns the names of the servers that are not among those who have answered.
+// silent returns the names of the servers that have not answered. If there are any, it doubles the wait.
 func (l *Link) silent(answered map[string]string) (names []string) {
 	for id, name := range l.Servers {
 		if _, has := answered[id]; !has {
@@ -98,21 +98,21 @@ func (l *Link) silent(answered map[string]string) (names []string) {
 	return sorted.Set(names)
 }
 
-// maxHeard limits the pushes that wait to be read.
-const maxHeard = 1 << 14
+// maxQueuedPushes limits how many pushes by other programs can wait to be read.
+const maxQueuedPushes = 1 << 14
 
-// Listen subscribes to the pushes of others, and reports whether it has only now begun. Servers have no compare-and-swap, so a push may
-// replace one that came after the last reading. Without a full resolver it does not listen: a subscriber would hide that no server takes pushes.
+// Listen subscribes to pushes by other programs, and reports whether this call began to listen. Servers have no compare-and-swap, so our push
+// may replace one that we have not read. Without a full resolver it does nothing: a subscriber would hide that no server takes pushes.
 func (l *Link) Listen(ctx context.Context) (began bool) {
 	if l.Listener == nil || l.noFull || l.listener != nil && l.listener.IsConnected() {
 		return false
 	}
 	nc, err := l.Listener()
-	if err != nil { // the next run repairs what this one cannot hear
+	if err != nil { // the next run repairs the pushes that this run misses
 		l.Listener = nil
 		return true
 	}
-	l.listener, l.pushes = nc, make(chan *nats.Msg, maxHeard)
+	l.listener, l.pushes = nc, make(chan *nats.Msg, maxQueuedPushes)
 	for _, subject := range keydir.PushSubjects() {
 		_, _ = nc.ChanSubscribe(subject, l.pushes) // it fails only on a closed connection
 	}
@@ -126,8 +126,8 @@ func flush(ctx context.Context, nc *nats.Conn) {
 	_ = nc.FlushWithContext(ctx) // the next request notices a lost connection
 }
 
-// heard returns what was pushed since the last call. It is not verified.
-func (l *Link) heard(ctx context.Context) (tokens []string) {
+// receivedPushes returns the JWTs that were pushed since the last call. It does not verify them.
+func (l *Link) receivedPushes(ctx context.Context) (tokens []string) {
 	if l.listener == nil {
 		return nil
 	}

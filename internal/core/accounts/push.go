@@ -34,11 +34,10 @@ var ErrNotCached = errors.New("every server has a resolver of type cache, which 
 // ErrNotEnforced means that a server has answered, and keeps another JWT.
 var ErrNotEnforced = errors.New("does not enforce the pushed JWT")
 
-// readAgain returns the pauses between readings. Servers acknowledge a JWT before they apply it.
-func readAgain() *retry.Backoff { return retry.NewBackoff(2*time.Millisecond, 100*time.Millisecond) }
+// readBackoff returns the pauses between reads of an account. Servers acknowledge a JWT before they apply it.
+func readBackoff() *retry.Backoff { return retry.NewBackoff(2*time.Millisecond, 100*time.Millisecond) }
 
-// Push sends one JWT as it is, and waits until every server has it, up to the connect timeout. It is for a JWT that no directory records.
-// [Writer.Converge] pushes the others.
+// Push sends a JWT that no directory stores, and waits up to the connect timeout until every server has it. See also [Writer.Converge].
 func (l *Link) Push(ctx context.Context, token string) error {
 	claims, err := jwt.DecodeAccountClaims(token)
 	if err != nil {
@@ -48,7 +47,7 @@ func (l *Link) Push(ctx context.Context, token string) error {
 		return err
 	}
 	end := time.Now().Add(l.Pusher.Opts.Timeout)
-	for pause := readAgain(); ; {
+	for pause := readBackoff(); ; {
 		v, err := l.Read(ctx, claims.Subject)
 		if errors.Is(err, ErrNobody) && l.Doctor == nil { // a cache applies a JWT before it acknowledges it
 			return nil
@@ -59,13 +58,13 @@ func (l *Link) Push(ctx context.Context, token string) error {
 		if err != nil || v.Only(token) {
 			return err
 		}
-		for _, held := range v.All() {
-			if got, err := jwt.DecodeAccountClaims(held); err == nil && got.IssuedAt > claims.IssuedAt && len(v.All()) == 1 {
+		for _, serverJWT := range v.All() {
+			if got, err := jwt.DecodeAccountClaims(serverJWT); err == nil && got.IssuedAt > claims.IssuedAt && len(v.All()) == 1 {
 				return fmt.Errorf("a server has a newer JWT: its iat is %d, and that of the pushed JWT is %d", got.IssuedAt, claims.IssuedAt)
 			}
 		}
 		if time.Now().After(end) || l.Doctor == nil && len(v.Silent) > 0 {
-			return l.errLacking(v, token)
+			return l.errNotPushed(v, token)
 		}
 		if err := pause.Sleep(ctx); err != nil {
 			return err
@@ -73,28 +72,28 @@ func (l *Link) Push(ctx context.Context, token string) error {
 	}
 }
 
-// errLacking says which servers do not have a JWT.
-func (l *Link) errLacking(v Versions, token string) error {
+// errNotPushed returns an error that says which servers do not have a JWT.
+func (l *Link) errNotPushed(v Versions, token string) error {
 	if len(v.Silent) > 0 {
 		return fmt.Errorf("server %s did not answer", strings.Join(v.Silent, ", "))
 	}
 	var names []string
-	for id, held := range v.InForce {
-		if held != token {
+	for id, serverJWT := range v.InForce {
+		if serverJWT != token {
 			names = append(names, cmp.Or(l.Servers[id], id))
 		}
 	}
 	if len(names) > 0 {
 		return fmt.Errorf("server %s %w", strings.Join(sorted.Set(names), ", "), ErrNotEnforced)
 	}
-	same := len(slice.Filter(v.Stored, func(held string) bool { return held == token }))
+	same := len(slice.Filter(v.Stored, func(serverJWT string) bool { return serverJWT == token }))
 	return fmt.Errorf("%d of %d servers hold the pushed JWT", same, len(v.Stored))
 }
 
-// send is the only function that pushes an account JWT. Its success proves nothing; only a reading does.
+// send is the only function that pushes an account JWT. Even if it succeeds, the caller must read back what the servers enforce.
 //
 // A server with a cache resolver skips an account that it has not loaded since it started, and would later load the old JWT from its cache.
-// send then has the account loaded, and sends the JWT again.
+// send then makes the servers load the account, and sends the JWT again.
 func (l *Link) send(ctx context.Context, account, token string) error {
 	if l.Local != nil {
 		return l.store(ctx, account, token)
@@ -120,12 +119,12 @@ func (l *Link) send(ctx context.Context, account, token string) error {
 	if err != nil {
 		return fmt.Errorf("push account %s: %w", account, err)
 	}
-	l.noteDate(token)
+	l.recordDate(token)
 	return nil
 }
 
-// noteDate records the date of a pushed JWT for [Link.Close].
-func (l *Link) noteDate(token string) {
+// recordDate remembers the date of a pushed JWT for [Link.Close].
+func (l *Link) recordDate(token string) {
 	versions := []string{l.Pusher.ConnectedServerVersion()}
 	if l.Census != nil {
 		versions = slice.Map(l.Census.Members(), func(s *census.Server) string { return s.Version })
@@ -134,8 +133,8 @@ func (l *Link) noteDate(token string) {
 	if serverfacts.AcceptsOlderAccount.HoldsOnAll(versions) || keydir.Payload(token, &claims) != nil {
 		return
 	}
-	if issued := time.Unix(claims.IssuedAt, 0); issued.After(l.dated) {
-		l.dated = issued
+	if issued := time.Unix(claims.IssuedAt, 0); issued.After(l.latestDate) {
+		l.latestDate = issued
 	}
 }
 
@@ -143,20 +142,20 @@ func (l *Link) store(ctx context.Context, account, token string) error {
 	if err := l.Local.PushAccount(ctx, token); err != nil {
 		return err
 	}
-	held, err := l.Local.LookupAccount(ctx, account)
-	if err == nil && held != token {
+	serverJWT, err := l.Local.LookupAccount(ctx, account)
+	if err == nil && serverJWT != token {
 		err = fmt.Errorf("the broker did not accept the JWT of account %s and keeps another one", account)
 	}
 	return err
 }
 
-// publish counts the servers that skipped the update.
+// publish sends a claims update, and returns the number of servers that skipped it.
 func (l *Link) publish(ctx context.Context, account, token string) (skipped int, err error) {
 	answers := map[string]string{}
 	take := func(body []byte) (bool, error) {
-		id, said, err := parseUpdate(body, account)
-		answers[id] = said
-		return l.allIn(answers), err
+		id, message, err := parseUpdate(body, account)
+		answers[id] = message
+		return l.allAnswered(answers), err
 	}
 	subjects := []string{claimsUpdate}
 	if l.Rescue {
@@ -171,17 +170,17 @@ func (l *Link) publish(ctx context.Context, account, token string) (skipped int,
 	if l.caches == nil {
 		l.caches = map[string]bool{}
 	}
-	for id, said := range answers { // "jwt updated cache", "jwt update cache skipped"
-		l.caches[id] = strings.Contains(said, "cache")
-		if strings.Contains(said, "skipped") {
+	for id, message := range answers { // "jwt updated cache", "jwt update cache skipped"
+		l.caches[id] = strings.Contains(message, "cache")
+		if strings.Contains(message, "skipped") {
 			skipped++
 		}
 	}
 	return skipped, err
 }
 
-// parseUpdate reads a server's answer to a claims update: the server's id, and what it says of the update.
-func parseUpdate(reply []byte, account string) (server, said string, err error) {
+// parseUpdate returns the server's id and message from an answer to a claims update.
+func parseUpdate(reply []byte, account string) (server, message string, err error) {
 	var r struct {
 		Server struct {
 			ID string `json:"id"`
@@ -207,7 +206,7 @@ func parseUpdate(reply []byte, account string) (server, said string, err error) 
 	case r.Data.Account != account:
 		err = fmt.Errorf("the answer is about account %s instead of %s", r.Data.Account, account)
 	default:
-		said = r.Data.Message
+		message = r.Data.Message
 	}
-	return r.Server.ID, said, err
+	return r.Server.ID, message, err
 }

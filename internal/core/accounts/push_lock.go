@@ -18,36 +18,36 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// turn keeps the runs that push accounts apart (docs/design/keys.md#one-writer). Servers have no compare-and-swap, so a push that was
-// prepared before a revocation would undo it.
+// pushLock lets only one run at a time push accounts (docs/design/keys.md#one-writer). Servers have no compare-and-swap, so a push that was
+// prepared before a revocation would undo the revocation.
 //
-// A run marks its connection with a subscription before it reads, and until its last push is answered. If it then lists the connections and
-// finds no other mark, every later push builds on a later reading. The servers drop the mark of a run that is killed, and show it to runs on
-// other machines. Of the runs in one directory, only the holder of a lock asks.
-type turn struct {
+// A run claims the lock with a subscription, from before it reads until its last push is answered. If it then lists the connections and finds
+// no other claim, every later push by another run is based on a later read. The servers show the subscription to runs on other machines, and
+// drop it if the run is killed. Runs that share a directory first take a file lock, so only one of them asks the servers.
+type pushLock struct {
 	*Writer
-	ticket string // sorts by age
+	ticket string // identifies this run; older tickets sort first
 	unlock func() // nil without the directory's lock
-	marks  []*nats.Subscription
+	subs   []*nats.Subscription
 
-	saveTime time.Duration // how long a save may keep the marks; see guard
+	saveTime time.Duration // how long the run keeps the lock while it saves a shared state; see guard
 }
 
-// markWord precedes the ticket in the subject of a mark.
-const markWord = "-cotalctl-pushes-"
+// lockInfix precedes the ticket in the subject of the lock's subscription.
+const lockInfix = "-cotalctl-pushes-"
 
-// newTurn returns a turn that has not begun. The caller ends it.
-func (w *Writer) newTurn() *turn {
-	return &turn{Writer: w, ticket: fmt.Sprintf("%019d%s", time.Now().UnixNano(), rand.Text()), saveTime: time.Second}
+// newPushLock returns a lock that is not acquired yet. The caller must release it.
+func (w *Writer) newPushLock() *pushLock {
+	return &pushLock{Writer: w, ticket: fmt.Sprintf("%019d%s", time.Now().UnixNano(), rand.Text()), saveTime: time.Second}
 }
 
-// rival is another run that pushes.
-type rival struct {
+// otherRun is another run that claims the push lock.
+type otherRun struct {
 	ticket, from string
-	unseen       error // a server has not listed its connections, so there may be one
+	unseen       error // a server has not listed its connections, so another run may exist
 }
 
-func (r *rival) refusal() error {
+func (r *otherRun) refusal() error {
 	if r.unseen != nil {
 		return exit.Refused(fmt.Errorf("the change is pushed, but not confirmed: %w", r.unseen), "run it again when all servers answer")
 	}
@@ -55,37 +55,37 @@ func (r *rival) refusal() error {
 		"resume or end that command, and run this one again")
 }
 
-// await returns nil once no other run pushes. It gives up, and returns the oldest one, if that takes longer than patience.
-func (t *turn) await(ctx context.Context, patience time.Duration) *rival {
-	if len(t.remote()) == 0 {
+// acquire returns nil once no other run claims the lock. If one run keeps it for longer than patience, acquire returns that run.
+func (p *pushLock) acquire(ctx context.Context, patience time.Duration) *otherRun {
+	if len(p.remote()) == 0 {
 		return nil
 	}
-	if t.unlock == nil {
+	if p.unlock == nil {
 		var err error
-		if t.unlock, err = keydir.AwaitPushes(ctx, t.Dir, patience); errors.Is(err, keydir.ErrLocked) { // after another error, the marks must do
-			return &rival{from: "this machine"}
+		if p.unlock, err = keydir.AwaitPushes(ctx, p.Dir, patience); errors.Is(err, keydir.ErrLocked) { // other errors: rely on the subscriptions
+			return &otherRun{from: "this machine"}
 		}
 	}
-	t.mark(ctx)
-	met := map[string]bool{}
+	p.subscribe(ctx)
+	seen := map[string]bool{}
 	var end time.Time
-	for pause := readAgain(); ; {
-		oldest := t.oldestRival(ctx)
-		if oldest == nil && t.marks != nil {
+	for pause := readBackoff(); ; {
+		oldest := p.oldestOtherRun(ctx)
+		if oldest == nil && p.subs != nil {
 			return nil
 		}
 		if oldest == nil {
-			t.mark(ctx)
+			p.subscribe(ctx)
 			continue
 		}
-		if !met[oldest.ticket] { // the line has moved
-			met[oldest.ticket] = true
+		if !seen[oldest.ticket] { // the queue has advanced
+			seen[oldest.ticket] = true
 			end = time.Now().Add(patience)
 		}
-		if oldest.ticket < t.ticket {
-			t.unmark(ctx)
+		if oldest.ticket < p.ticket {
+			p.unsubscribe(ctx)
 		} else {
-			t.mark(ctx)
+			p.subscribe(ctx)
 		}
 		if time.Now().After(end) || pause.Sleep(ctx) != nil {
 			return oldest
@@ -93,87 +93,87 @@ func (t *turn) await(ctx context.Context, patience time.Duration) *rival {
 	}
 }
 
-// overtake calls push although another command has the turn and seems frozen. The commands of one directory overtake one at a time, because
-// the other command may only be slow, and many pushes at once would slow it further.
-func (t *turn) overtake(ctx context.Context, push func() error) error {
-	if unlock, err := keydir.AwaitOvertaking(ctx, t.Dir, t.Timeout); err == nil {
+// bypass calls push although another command has the lock and seems frozen. The commands of one directory do this one at a time, because the
+// other command may only be slow, and many pushes at once would slow it further.
+func (p *pushLock) bypass(ctx context.Context, push func() error) error {
+	if unlock, err := keydir.AwaitOvertaking(ctx, p.Dir, p.Timeout); err == nil {
 		defer unlock()
 	}
-	t.mark(ctx)
-	defer t.unmark(ctx)
+	p.subscribe(ctx)
+	defer p.unsubscribe(ctx)
 	return push()
 }
 
-// errYielded says that a push was not sent, because the run has given up its turn. What it has read may be out of date.
-var errYielded = errors.New("the turn was given up")
+// errLockReleased means that a push was not sent, because the run has released the push lock. The run must read the servers again.
+var errLockReleased = errors.New("the turn was given up")
 
-// guard returns the context for pushes. A shared state is saved before each push, and its store can be slow or away. The run then gives up
-// its turn, so that a revocation need not wait for that store, and the push fails with errYielded.
-func (t *turn) guard(ctx context.Context) context.Context {
+// guard returns the context for pushes. A shared state is saved before each push, and its store can be slow or unreachable. The run then
+// releases the lock's subscriptions, so that a revocation need not wait for that store, and the push fails with errLockReleased.
+func (p *pushLock) guard(ctx context.Context) context.Context {
 	return effect.Guard(ctx, func() error {
 		saved := make(chan error, 1)
 		go func() { saved <- effect.Before(ctx) }()
 		select {
 		case err := <-saved:
 			return err
-		case <-time.After(t.saveTime):
+		case <-time.After(p.saveTime):
 		}
-		t.unmark(ctx)
-		t.saveTime *= 2 // for a large state, even a save without a change may take that long
-		return cmp.Or(<-saved, errYielded)
+		p.unsubscribe(ctx)
+		p.saveTime *= 2 // for a large state, even a save without a change may take that long
+		return cmp.Or(<-saved, errLockReleased)
 	})
 }
 
 // remote returns the links to servers outside this process.
-func (t *turn) remote() []*Link {
-	return slice.Filter(t.Links, func(l *Link) bool { return l.Local == nil && t.lost[l] == nil })
+func (p *pushLock) remote() []*Link {
+	return slice.Filter(p.Links, func(l *Link) bool { return l.Local == nil && p.lost[l] == nil })
 }
 
-// mark ignores a lost connection, over which nothing can be pushed either.
-func (t *turn) mark(ctx context.Context) {
-	if t.marks != nil {
+// subscribe claims the lock on every link. It ignores a lost connection, because nothing can be pushed over it either.
+func (p *pushLock) subscribe(ctx context.Context) {
+	if p.subs != nil {
 		return
 	}
-	t.marks = []*nats.Subscription{}
-	for _, l := range t.remote() {
-		if sub, err := l.Pusher.SubscribeSync(l.Pusher.NewInbox() + markWord + t.ticket); err == nil {
-			t.marks = append(t.marks, sub)
+	p.subs = []*nats.Subscription{}
+	for _, l := range p.remote() {
+		if sub, err := l.Pusher.SubscribeSync(l.Pusher.NewInbox() + lockInfix + p.ticket); err == nil {
+			p.subs = append(p.subs, sub)
 			flush(ctx, l.Pusher)
 		}
 	}
 }
 
-func (t *turn) unmark(ctx context.Context) {
-	if t.marks == nil {
+func (p *pushLock) unsubscribe(ctx context.Context) {
+	if p.subs == nil {
 		return
 	}
-	for _, sub := range t.marks {
+	for _, sub := range p.subs {
 		_ = sub.Unsubscribe() // it fails only on a closed connection
 	}
-	t.marks = nil
-	for _, l := range t.remote() {
+	p.subs = nil
+	for _, l := range p.remote() {
 		flush(ctx, l.Pusher)
 	}
 }
 
-// oldestRival returns nil if the servers list no mark but this run's. Where they cannot be asked, the directory's lock must do.
-func (t *turn) oldestRival(ctx context.Context) (oldest *rival) {
-	for _, l := range t.remote() {
+// oldestOtherRun returns nil if no other run claims the lock. If the servers cannot be asked, only the directory's lock protects a push.
+func (p *pushLock) oldestOtherRun(ctx context.Context) (oldest *otherRun) {
+	for _, l := range p.remote() {
 		var listed []census.Connection
 		var partial error
 		if l.Doctor != nil {
-			options := map[string]any{"acc": t.Dir.SystemAccount(), "subscriptions": true}
+			options := map[string]any{"acc": p.Dir.SystemAccount(), "subscriptions": true}
 			listed, partial = l.audience(l.wait()).Connections(ctx, census.AllConnections, options)
 		}
 		if len(listed) > 0 && partial != nil {
 			l.patience = 2 * l.wait()
-			oldest = cmp.Or(oldest, &rival{ticket: "~", unseen: partial}) // it sorts after every ticket
+			oldest = cmp.Or(oldest, &otherRun{ticket: "~", unseen: partial}) // "~" sorts after every ticket
 		}
 		for _, c := range listed {
 			for _, subject := range c.Subjects {
-				_, ticket, isMark := strings.Cut(subject, markWord)
-				if isMark && ticket != t.ticket && (oldest == nil || ticket < oldest.ticket) {
-					oldest = &rival{ticket: ticket, from: c.IP}
+				_, ticket, isLock := strings.Cut(subject, lockInfix)
+				if isLock && ticket != p.ticket && (oldest == nil || ticket < oldest.ticket) {
+					oldest = &otherRun{ticket: ticket, from: c.IP}
 				}
 			}
 		}
@@ -181,9 +181,9 @@ func (t *turn) oldestRival(ctx context.Context) (oldest *rival) {
 	return oldest
 }
 
-func (t *turn) end(ctx context.Context) {
-	t.unmark(ctx)
-	if t.unlock != nil {
-		t.unlock()
+func (p *pushLock) release(ctx context.Context) {
+	p.unsubscribe(ctx)
+	if p.unlock != nil {
+		p.unlock()
 	}
 }

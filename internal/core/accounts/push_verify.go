@@ -18,47 +18,50 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Proof is what a convergence has read back.
+// Proof says what the servers enforced when they were read after the pushes.
 type Proof struct {
 	Servers []string // names of the servers that enforce every account, sorted
-	// Outdated is set if another copy of the directory has changed an account of the space. The servers then have that copy's claims, with
-	// the denials of both.
+	// Outdated is set if another copy of the directory has changed an account of the space. The servers then have that copy's claims, with the
+	// revocations and key removals of both copies.
 	Outdated    error
-	SystemAhead bool  // the same for the system account
+	SystemAhead bool  // another copy or program has changed the system account
 	Lost        error // another broker has stopped answering, another run may undo the push, or server.conf lacks a revocation
 }
 
-// Converge brings every account of the space, and the system account, into force on the servers of all links. An account that fails does
-// not keep the others back.
-func (w *Writer) Converge(ctx context.Context) (Proof, error) { return w.converge(ctx, w.Space != "") }
-
-// ConvergeSystem is [Writer.Converge] for the system account alone.
-func (w *Writer) ConvergeSystem(ctx context.Context) (Proof, error) { return w.converge(ctx, false) }
-
-// convergence is one call of [Writer.Converge].
-type convergence struct {
-	*Writer
-	Proof
-	ctx    context.Context
-	whole  bool
-	seen   map[string][]string // every JWT that was read, heard or pushed, by account
-	failed map[string]error    // by account
-	pushed []string            // names of accounts
-	isAway bool                // caches away(), which parses the space's whole record
+// Converge makes all linked servers enforce the space's accounts and the system account. It continues after an account fails.
+func (w *Writer) Converge(ctx context.Context) (Proof, error) {
+	return w.pushAndVerify(ctx, w.Space != "")
 }
 
-// goal is the JWT that some servers lack.
-type goal struct {
+// ConvergeSystem is like [Writer.Converge], but only for the system account.
+func (w *Writer) ConvergeSystem(ctx context.Context) (Proof, error) {
+	return w.pushAndVerify(ctx, false)
+}
+
+// pushRun holds the state of one call of [Writer.Converge].
+type pushRun struct {
+	*Writer
+	Proof
+	ctx         context.Context
+	withSpace   bool                // also push the accounts of the space
+	seen        map[string][]string // every JWT that was read, or pushed by any program, by account
+	failed      map[string]error    // by account
+	pushed      []string            // names of accounts
+	isMigrating bool                // caches migrating(), which parses the space's whole record
+}
+
+// pendingPush is an account JWT, with the links whose servers lack it.
+type pendingPush struct {
 	account *keydir.Account
 	token   string
 	links   []*Link
 }
 
-func (w *Writer) converge(ctx context.Context, whole bool) (Proof, error) {
+func (w *Writer) pushAndVerify(ctx context.Context, withSpace bool) (Proof, error) {
 	if len(w.Links) == 0 {
-		return Proof{Lost: w.unwritten}, nil
+		return Proof{Lost: w.configErr}, nil
 	}
-	c := &convergence{Writer: w, ctx: ctx, whole: whole, seen: map[string][]string{}, failed: map[string]error{}}
+	c := &pushRun{Writer: w, ctx: ctx, withSpace: withSpace, seen: map[string][]string{}, failed: map[string]error{}}
 	err := c.run()
 	if err := cmp.Or(err, cmp.Or(sorted.Values(c.failed)...)); err != nil {
 		return Proof{}, err
@@ -74,54 +77,54 @@ func (w *Writer) converge(ctx context.Context, whole bool) (Proof, error) {
 			c.Servers = sorted.Set(c.Servers, sorted.Values(l.Servers))
 		}
 	}
-	c.Lost = cmp.Or(c.Lost, w.unwritten)
+	c.Lost = cmp.Or(c.Lost, w.configErr)
 	return c.Proof, nil
 }
 
-func (c *convergence) run() error {
+func (c *pushRun) run() error {
 	if !c.Urgent {
-		if goals, err := c.compare(); err != nil || len(goals) == 0 {
+		if pending, err := c.compare(); err != nil || len(pending) == 0 {
 			return err
 		}
 	}
-	t := c.newTurn()
-	defer t.end(c.ctx)
+	lock := c.newPushLock()
+	defer lock.release(c.ctx)
 	for {
-		if err := c.inTurn(t); !errors.Is(err, errYielded) {
+		if err := c.pushUnderLock(lock); !errors.Is(err, errLockReleased) {
 			return err
 		}
 	}
 }
 
-// inTurn waits for the turn, and repairs. It does not let a run that seems frozen hold up its pushes, but has proven nothing until that one
-// has ended.
-func (c *convergence) inTurn(t *turn) error {
-	other := t.await(c.ctx, c.Wait)
+// pushUnderLock waits for the push lock, and pushes what the servers lack. If the lock's holder seems frozen, it pushes without the lock, but
+// confirms nothing until that holder has finished.
+func (c *pushRun) pushUnderLock(lock *pushLock) error {
+	other := lock.acquire(c.ctx, c.Wait)
 	if other != nil {
-		if err := t.overtake(c.ctx, func() error { return c.pushOnce(t) }); err != nil {
+		if err := lock.bypass(c.ctx, func() error { return c.pushOnce(lock) }); err != nil {
 			return err
 		}
 	}
 	for end := time.Now().Add(c.Timeout); ; {
 		if other != nil {
-			other = t.await(c.ctx, max(time.Until(end), c.Timeout/4))
+			other = lock.acquire(c.ctx, max(time.Until(end), c.Timeout/4))
 		}
 		if other != nil {
 			c.Lost = other.refusal()
-			if !c.Urgent { // its next steps rely on the accounts; a revocation goes on to the other brokers
+			if !c.Urgent { // the command's next steps need the accounts; only a revocation continues with the other brokers
 				return cmp.Or(c.ctx.Err(), c.Lost)
 			}
 			return c.ctx.Err()
 		}
 		var err error
-		if other, err = c.repair(t); other == nil {
+		if other, err = c.pushMissing(lock); other == nil {
 			return err
 		}
 	}
 }
 
-// compareAnew begins to listen before it reads, so no push of another program falls between the two unnoticed.
-func (c *convergence) compareAnew() ([]goal, error) {
+// compareAgain listens for pushes before it reads the servers again, so that it misses no push of another program.
+func (c *pushRun) compareAgain() ([]pendingPush, error) {
 	for _, l := range c.Links {
 		l.Listen(c.ctx)
 	}
@@ -129,32 +132,32 @@ func (c *convergence) compareAnew() ([]goal, error) {
 	return c.compare()
 }
 
-func (c *convergence) pushOnce(t *turn) error {
-	goals, err := c.compareAnew()
+func (c *pushRun) pushOnce(lock *pushLock) error {
+	pending, err := c.compareAgain()
 	if err != nil {
 		return err
 	}
-	return c.push(t, goals)
+	return c.push(lock, pending)
 }
 
-// repair pushes until a reading finds nothing to push. It stops if it meets another run, and returns that one.
-func (c *convergence) repair(t *turn) (*rival, error) {
+// pushMissing pushes until the servers lack nothing. If it finds another run that claims the push lock, it stops and returns that run.
+func (c *pushRun) pushMissing(lock *pushLock) (*otherRun, error) {
 	var end time.Time
-	for pause := readAgain(); ; {
-		goals, err := c.compareAnew()
-		if err != nil || len(goals) == 0 {
+	for pause := readBackoff(); ; {
+		pending, err := c.compareAgain()
+		if err != nil || len(pending) == 0 {
 			return nil, err
 		}
-		g := goals[0]
-		repeated := slices.Contains(c.seen[g.account.Public], g.token) // otherwise another command has changed the record meanwhile
+		p := pending[0]
+		repeated := slices.Contains(c.seen[p.account.Public], p.token) // otherwise another command has changed the account meanwhile
 		if !end.IsZero() && (time.Now().After(end) || repeated && pause.Sleep(c.ctx) != nil) {
-			l := g.links[0]
-			return nil, cmp.Or(c.ctx.Err(), explained(g.account, l.errLacking(c.known[l][g.account.Public], g.token)))
+			l := p.links[0]
+			return nil, cmp.Or(c.ctx.Err(), explained(p.account, l.errNotPushed(c.known[l][p.account.Public], p.token)))
 		}
-		if err := c.push(t, goals); err != nil {
+		if err := c.push(lock, pending); err != nil {
 			return nil, err
 		}
-		if other := t.oldestRival(c.ctx); other != nil {
+		if other := lock.oldestOtherRun(c.ctx); other != nil {
 			return other, nil
 		}
 		if end.IsZero() {
@@ -163,19 +166,19 @@ func (c *convergence) repair(t *turn) (*rival, error) {
 	}
 }
 
-// push records each account's failure, and returns only errYielded.
-func (c *convergence) push(t *turn, goals []goal) error {
-	for _, g := range goals {
-		key := g.account.Public
-		c.seen[key] = sorted.Set(c.seen[key], []string{g.token})
-		c.pushed = slice.AppendNew(c.pushed, g.account.Name)
-		for _, l := range g.links {
-			err := l.send(t.guard(c.ctx), key, g.token)
-			if errors.Is(err, errYielded) {
+// push stores each account's error in c.failed. The only error that it returns is errLockReleased.
+func (c *pushRun) push(lock *pushLock, pending []pendingPush) error {
+	for _, p := range pending {
+		key := p.account.Public
+		c.seen[key] = sorted.Set(c.seen[key], []string{p.token})
+		c.pushed = slice.AppendNew(c.pushed, p.account.Name)
+		for _, l := range p.links {
+			err := l.send(lock.guard(c.ctx), key, p.token)
+			if errors.Is(err, errLockReleased) {
 				return err
 			}
 			if err != nil {
-				c.failed[key] = explained(g.account, c.lose(l, err))
+				c.failed[key] = explained(p.account, c.dropLink(l, err))
 			}
 		}
 	}
@@ -193,65 +196,66 @@ func explained(a *keydir.Account, err error) error {
 	return connect.Explained("account "+a.Name, err)
 }
 
-// accounts reads the record. The system account comes last, because its push may end this run's own connections.
-func (c *convergence) accounts() (all []*keydir.Account, err error) {
-	if c.whole {
+// accounts reads the directory's accounts. The system account comes last, because its push may disconnect this run.
+func (c *pushRun) accounts() (all []*keydir.Account, err error) {
+	if c.withSpace {
 		all, err = c.InOrder()
 	}
 	if err := cmp.Or(err, c.Dir.ReloadSystem()); err != nil {
 		return nil, err
 	}
-	if c.Dir.Guest() && !c.DeniesInSystem() { // it is the operator's to push
+	if c.Dir.Guest() && !c.DeniesInSystem() { // the external operator pushes its own system account
 		return all, nil
 	}
 	return append(all, c.Dir.System()), nil
 }
 
-// compare reads the servers and then the record, and returns what they lack.
-func (c *convergence) compare() (goals []goal, err error) {
+// compare reads the servers and then the directory, and returns the JWTs that the servers lack.
+func (c *pushRun) compare() (pending []pendingPush, err error) {
 	all, err := c.accounts()
 	if err != nil {
 		return nil, err
 	}
 	asked := map[string]bool{}
 	for _, a := range all {
-		held, err := c.Held(c.ctx, a.Public)
+		serverJWTs, err := c.Held(c.ctx, a.Public)
 		if err != nil {
 			return nil, explained(a, err)
 		}
-		c.seen[a.Public], asked[a.Public] = sorted.Set(c.seen[a.Public], held), true
+		c.seen[a.Public] = sorted.Set(c.seen[a.Public], serverJWTs)
+		asked[a.Public] = true
 	}
-	c.hear()
-	if c.whole && !c.Detached {
-		if err := c.tolerate(c.Settle(c.ctx)); err != nil {
+	c.addOtherPushes()
+	if c.withSpace && !c.Detached {
+		if err := c.ignoreLocked(c.Settle(c.ctx)); err != nil {
 			return nil, err
 		}
 	}
 	if all, err = c.accounts(); err != nil {
 		return nil, err
 	}
-	c.isAway = c.away()
+	c.isMigrating = c.migrating()
 	for _, a := range all {
-		if !asked[a.Public] || c.failed[a.Public] != nil { // another command has just made it, and will push it
+		if !asked[a.Public] || c.failed[a.Public] != nil { // another command has just created the account, and will push it
 			continue
 		}
-		g := goal{account: a}
-		g.token, c.failed[a.Public] = c.render(a)
-		if g.token == "" {
+		p := pendingPush{account: a}
+		p.token, c.failed[a.Public] = c.wantedJWT(a)
+		if p.token == "" {
 			continue
 		}
-		g.links = slice.Filter(c.Links, func(l *Link) bool { return c.lost[l] == nil && !c.known[l][a.Public].Only(g.token) })
-		if len(g.links) > 0 {
-			goals = append(goals, g)
+		p.links = slice.Filter(c.Links, func(l *Link) bool { return c.lost[l] == nil && !c.known[l][a.Public].Only(p.token) })
+		if len(p.links) > 0 {
+			pending = append(pending, p)
 		}
 	}
-	return goals, nil
+	return pending, nil
 }
 
-// hear adds the pushes of others to what was seen.
-func (c *convergence) hear() {
+// addOtherPushes adds to c.seen the JWTs that other programs have pushed.
+func (c *pushRun) addOtherPushes() {
 	for _, l := range c.Links {
-		for _, token := range l.heard(c.ctx) {
+		for _, token := range l.receivedPushes(c.ctx) {
 			var claims jwt.ClaimsData
 			if keydir.Payload(token, &claims) != nil {
 				continue
@@ -263,8 +267,8 @@ func (c *convergence) hear() {
 	}
 }
 
-// tolerate lets a revocation go on without the record, if that is locked.
-func (c *convergence) tolerate(err error) error {
+// ignoreLocked lets a revocation continue without writing to the directory, if another command has locked the accounts.
+func (c *pushRun) ignoreLocked(err error) error {
 	if c.Urgent && errors.Is(err, keydir.ErrLocked) {
 		c.Detached = true
 		return nil
@@ -272,28 +276,27 @@ func (c *convergence) tolerate(err error) error {
 	return err
 }
 
-// render returns the JWT that the servers should have, and stores what is new in those that were seen. It returns "" for an account that
-// must be left alone.
-func (c *convergence) render(a *keydir.Account) (string, error) {
+// wantedJWT stores changes by other programs, and returns the JWT that the servers should have, or "" if the account must not be pushed.
+func (c *pushRun) wantedJWT(a *keydir.Account) (string, error) {
 	merge := c.mergeAccount
 	if a.Public == c.Dir.SystemAccount() {
 		merge = c.mergeSystem
 	}
-	if token, err := merge(a); token != "" || c.tolerate(err) != nil {
+	if token, err := merge(a); token != "" || c.ignoreLocked(err) != nil {
 		return token, err
 	}
 	seen := c.seen[a.Public]
-	if shut := slice.Filter(seen, keydir.IsShut); len(shut) > 0 && c.isAway {
-		seen = shut
+	if blocked := slice.Filter(seen, keydir.IsShut); len(blocked) > 0 && c.isMigrating {
+		seen = blocked
 	}
-	return c.Dir.DenyOnly(a, seen, c.denial.Users[a.Public], c.denial.Signers[a.Public], c.Now())
+	return c.Dir.DenyOnly(a, seen, c.revocationSet.Users[a.Public], c.revocationSet.Signers[a.Public], c.Now())
 }
 
-// mergeAccount returns the record's JWT of an account, or "" if the record does not count.
-func (c *convergence) mergeAccount(a *keydir.Account) (token string, err error) {
+// mergeAccount merges the servers' changes into the directory's JWT and returns the result, or "" if that JWT must not be pushed.
+func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 	seen := c.seen[a.Public]
-	if stale := c.Dir.CheckCurrent(a, seen); stale != nil || c.Detached || c.isAway {
-		c.Outdated = cmp.Or(c.Outdated, stale)
+	if superseded := c.Dir.CheckCurrent(a, seen); superseded != nil || c.Detached || c.isMigrating {
+		c.Outdated = cmp.Or(c.Outdated, superseded)
 		return "", nil
 	}
 	if !a.HasNews(seen) && !c.Deleted(a) {
@@ -310,16 +313,16 @@ func (c *convergence) mergeAccount(a *keydir.Account) (token string, err error) 
 				return err
 			}
 		}
-		return r.preload()
+		return r.writeServerConfig()
 	})
-	c.isAway = c.away() // a move may have had the lock meanwhile
+	c.isMigrating = c.migrating() // a move may have started while Update waited for the lock
 	return token, err
 }
 
-// mergeSystem is mergeAccount for the system account.
-func (c *convergence) mergeSystem(a *keydir.Account) (token string, err error) {
+// mergeSystem is like mergeAccount, but for the system account.
+func (c *pushRun) mergeSystem(a *keydir.Account) (token string, err error) {
 	seen := c.seen[a.Public]
-	if !slices.ContainsFunc(seen, func(held string) bool { return held != a.JWT }) && !c.Detached {
+	if !slices.ContainsFunc(seen, func(serverJWT string) bool { return serverJWT != a.JWT }) && !c.Detached {
 		return a.JWT, nil
 	}
 	c.SystemAhead = c.Dir.SystemAhead(seen)
@@ -333,7 +336,7 @@ func (c *convergence) mergeSystem(a *keydir.Account) (token string, err error) {
 		if err := r.mergeSystem(seen, nil); err != nil {
 			return err
 		}
-		return r.preload()
+		return r.writeServerConfig()
 	})
 	if err != nil {
 		return "", err
@@ -341,16 +344,16 @@ func (c *convergence) mergeSystem(a *keydir.Account) (token string, err error) {
 	return c.Dir.System().JWT, nil
 }
 
-func (r Record) mergeSystem(held []string, more jwt.RevocationList) error {
-	taken, err := r.w.Dir.MergeSystem(held, more, r.w.Now())
-	r.w.noteTaken(taken)
+func (r Record) mergeSystem(serverJWTs []string, more jwt.RevocationList) error {
+	merged, err := r.w.Dir.MergeSystem(serverJWTs, more, r.w.Now())
+	r.w.reportMerged(merged)
 	return err
 }
 
-// noteTaken reports what the directory has taken over from the servers' system account. The doctor will no longer find those changes.
-func (w *Writer) noteTaken(taken []string) {
-	if len(taken) > 0 {
+// reportMerged prints the changes that were merged from the servers' system account, because the doctor will no longer find them.
+func (w *Writer) reportMerged(merged []string) {
+	if len(merged) > 0 {
 		fmt.Fprintf(w.Notes, "cotalctl: note: the system account was changed outside %s, such as by a copy of it, and the changes are kept: %s\n",
-			show.Path(w.Dir.Path()), strings.Join(taken, "; "))
+			show.Path(w.Dir.Path()), strings.Join(merged, "; "))
 	}
 }

@@ -20,10 +20,10 @@ const pingAccount = sysapi.Ping + "ACCOUNTZ"
 // lookupQuiet is how long to wait for more answers after the first one. Not every server answers a lookup.
 const lookupQuiet = 250 * time.Millisecond
 
-// Versions are the JWTs that servers have of an account. "" stands for a server that has none.
+// Versions are the JWTs of one account on the servers. "" stands for a server that has no JWT of the account.
 type Versions struct {
-	Stored  []string          // in full resolvers, whose answers do not name their server
-	InForce map[string]string // by server id; it lacks a server that will load the account from its own resolver
+	Stored  []string          // from full resolvers, whose answers do not name their server
+	InForce map[string]string // by server id; omits servers that have yet to load the account from their own resolver
 	Silent  []string          // names of the servers that did not answer
 }
 
@@ -35,21 +35,21 @@ func (v Versions) Only(token string) bool {
 	return len(v.Silent) == 0 && slices.Equal(v.All(), []string{token})
 }
 
-// Read asks the servers what they store and enforce of an account.
+// Read asks the servers which JWTs of an account they store and enforce.
 func (l *Link) Read(ctx context.Context, account string) (v Versions, err error) {
 	if l.Local != nil {
 		token, err := l.Local.LookupAccount(ctx, account)
 		return Versions{Stored: []string{token}}, err
 	}
-	defer func() { l.noteSigners(account, v.All()) }()
+	defer func() { l.recordSigners(account, v.All()) }()
 	v.Stored, err = l.lookUp(ctx, account)
 	if l.Doctor == nil || err != nil && !l.noFull {
 		return v, err
 	}
-	// A cache may have an old JWT of an account that its server has not loaded. No server can load one that the full resolvers lack.
+	// A cache may have an old JWT of an account that its server has not loaded. No server can load an account that the full resolvers lack.
 	loads := l.noFull || len(v.Stored) < len(l.Servers) && slices.Max(v.Stored) != ""
-	v.InForce, err = l.inForce(ctx, account, loads)
-	if _, denied := errors.AsType[*provision.DeniedError](err); denied && !l.noFull { // the contract's doctor may ask for less
+	v.InForce, err = l.enforcedJWTs(ctx, account, loads)
+	if _, denied := errors.AsType[*provision.DeniedError](err); denied && !l.noFull { // a contract may not allow its doctor this request
 		return Versions{Stored: v.Stored}, nil
 	}
 	v.Silent = l.silent(v.InForce)
@@ -60,12 +60,13 @@ func (l *Link) Read(ctx context.Context, account string) (v Versions, err error)
 }
 
 // lookUp returns one JWT for each server with a full resolver.
-func (l *Link) lookUp(ctx context.Context, account string) (held []string, err error) {
+func (l *Link) lookUp(ctx context.Context, account string) (serverJWTs []string, err error) {
 	err = l.gather(ctx, sysapi.Lookup(account), nil, lookupQuiet, func(body []byte) (bool, error) {
-		held = append(held, string(body))
-		return len(held) == cmp.Or(l.full, len(l.Servers)), nil
+		serverJWTs = append(serverJWTs, string(body))
+		return len(serverJWTs) == cmp.Or(l.full, len(l.Servers)), nil
 	})
-	l.full, l.noFull = max(l.full, len(held)), errors.Is(err, ErrNobody)
+	l.full = max(l.full, len(serverJWTs))
+	l.noFull = errors.Is(err, ErrNobody)
 	if l.noFull && l.listener != nil {
 		l.listener.Close()
 		l.listener = nil
@@ -73,26 +74,26 @@ func (l *Link) lookUp(ctx context.Context, account string) (held []string, err e
 	if err != nil {
 		return nil, fmt.Errorf("look up account %s: %w", account, err)
 	}
-	return held, nil
+	return serverJWTs, nil
 }
 
-// inForce returns the JWT that each server enforces, by server id: "" if it has not loaded the account.
-func (l *Link) inForce(ctx context.Context, account string, loads bool) (map[string]string, error) {
+// enforcedJWTs returns the JWT that each server enforces, by server id: "" if the server has not loaded the account.
+func (l *Link) enforcedJWTs(ctx context.Context, account string, loads bool) (map[string]string, error) {
 	if loads {
 		if err := l.load(ctx, account); err != nil {
 			return nil, err
 		}
 	}
 	answers, err := l.ask(ctx, pingAccount, map[string]any{"account": account}, l.wait())
-	held := map[string]string{}
+	serverJWTs := map[string]string{}
 	for id, answer := range answers {
 		if !answer.Spared {
-			held[id] = answer.AccountJWT()
+			serverJWTs[id] = answer.AccountJWT()
 		} else if token, agreed := l.storedByAll(ctx, account); agreed {
-			held[id] = token
+			serverJWTs[id] = token
 		}
 	}
-	return held, err
+	return serverJWTs, err
 }
 
 // storedByAll returns an account's JWT if all servers have the same one in a full resolver. Such a server enforces what it stores, so this
@@ -117,12 +118,12 @@ func (l *Link) load(ctx context.Context, account string) error {
 func (l *Link) ask(ctx context.Context, subject string, options map[string]any, wait time.Duration) (map[string]census.Answer, error) {
 	answers, err := l.audience(wait).Ask(ctx, subject, options)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", subject, lacking(subject, err))
+		return nil, fmt.Errorf("%s: %w", subject, explainRequest(subject, err))
 	}
 	return answers, nil
 }
 
-func (l *Link) allIn(answered map[string]string) bool {
+func (l *Link) allAnswered(answered map[string]string) bool {
 	for id := range l.Servers {
 		if _, has := answered[id]; !has {
 			return false
@@ -134,7 +135,7 @@ func (l *Link) allIn(answered map[string]string) bool {
 // Enforced returns the JWT that each server applies to the account's next client, by server id: "" if it does not know the account.
 func (l *Link) Enforced(ctx context.Context, account string) (map[string]string, error) {
 	l.patience = l.Doctor.Opts.Timeout
-	held, err := l.inForce(ctx, account, true)
-	l.noteSigners(account, sorted.Values(held))
-	return held, err
+	serverJWTs, err := l.enforcedJWTs(ctx, account, true)
+	l.recordSigners(account, sorted.Values(serverJWTs))
+	return serverJWTs, err
 }

@@ -12,127 +12,127 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Deny stores a denial, and keeps it for [Writer.Converge] wherever the record does not take it. fresh returns the denial. It is called with
-// the accounts locked, if the lock can be had, because a credential may be renewed until then.
-//
-// The denial is not recorded for an account that another copy of the directory has changed: a later date would hide how old this copy is.
-func (w *Writer) Deny(ctx context.Context, fresh func() (keydir.Denial, error)) (err error) {
+// Deny stores the revocation set that build returns, and keeps it so that [Writer.Converge] pushes it even where it was not stored. Deny calls
+// build after it has tried to lock the accounts, because another command may renew a credential until then.
+// The set is not stored for an account that another copy of the directory has changed: a later date would hide how old this copy is.
+func (w *Writer) Deny(ctx context.Context, build func() (keydir.Denial, error)) (err error) {
 	if !w.Detached {
 		locked := false
 		err = w.Update(ctx, func(r Record) (err error) {
 			locked = true
-			if w.denial, err = fresh(); err != nil {
+			if w.revocationSet, err = build(); err != nil {
 				return err
 			}
-			return r.deny(w.denial)
+			return r.revoke(w.revocationSet)
 		})
 		if locked || !errors.Is(err, keydir.ErrLocked) {
 			return err
 		}
 		w.Detached = true
 	}
-	if w.denial, err = fresh(); err != nil {
+	if w.revocationSet, err = build(); err != nil {
 		return err
 	}
-	return keydir.Defer(w.Dir, w.Space, w.denial)
+	return keydir.Defer(w.Dir, w.Space, w.revocationSet)
 }
 
-// DeniesInSystem reports whether the denial of this run is about the system account.
-func (w *Writer) DeniesInSystem() bool { return len(w.denial.Users[w.Dir.SystemAccount()]) > 0 }
+// DeniesInSystem reports whether this run revokes a user of the system account.
+func (w *Writer) DeniesInSystem() bool { return len(w.revocationSet.Users[w.Dir.SystemAccount()]) > 0 }
 
-// DenialSpec returns the spec that adds a denial to an account, and changes nothing else.
-func DenialSpec(a *keydir.Account, d keydir.Denial, held []string, now time.Time) keydir.AccountSpec {
-	return keydir.AccountSpec{Space: a.Space, Account: a.Account, Now: now, Keep: true, Held: held, Untrust: d.Signers[a.Public],
-		Claims: func(c *jwt.AccountClaims) { keydir.KeepRevocations(c, d.Users) }}
+// DenialSpec returns the spec that adds a revocation set to an account, and changes nothing else.
+func DenialSpec(a *keydir.Account, set keydir.Denial, serverJWTs []string, now time.Time) keydir.AccountSpec {
+	return keydir.AccountSpec{Space: a.Space, Account: a.Account, Now: now, Keep: true, Held: serverJWTs, Untrust: set.Signers[a.Public],
+		Claims: func(c *jwt.AccountClaims) { keydir.KeepRevocations(c, set.Users) }}
 }
 
-// denyLate applies a deferred denial. Its users may have been renewed since, so they are revoked up to now. "*" keeps its date, because
-// whoever was minted afterwards is meant to work, but the listed users are revoked by key.
-func (r Record) denyLate(d keydir.Denial) error {
-	if d.Exact {
-		return r.deny(d)
+// revokeDeferred applies a revocation set that has waited for the lock. Its users may have been renewed since, so they are revoked up to now.
+// "*" keeps its date, because credentials minted later must work. Listed users that were renewed later are revoked by key.
+func (r Record) revokeDeferred(set keydir.Denial) error {
+	if set.Exact {
+		return r.revoke(set)
 	}
-	roster, err := r.w.Dir.Roster(r.w.Space)
+	listedUsers, err := r.w.Dir.Roster(r.w.Space)
 	if err != nil {
 		return err
 	}
-	for _, m := range roster.Users {
-		if newest, all := m.Newest(), d.Users[m.Newest().Account][jwt.All]; all > 0 && newest.IssuedAt > all {
-			d.Users[newest.Account].Revoke(newest.User, r.w.Now())
+	for _, m := range listedUsers.Users {
+		newest := m.Newest()
+		if all := set.Users[newest.Account][jwt.All]; all > 0 && newest.IssuedAt > all {
+			set.Users[newest.Account].Revoke(newest.User, r.w.Now())
 		}
 	}
-	for _, users := range d.Users {
+	for _, users := range set.Users {
 		for user := range users {
 			if user != jwt.All {
 				users.Revoke(user, r.w.Now())
 			}
 		}
 	}
-	return r.deny(d)
+	return r.revoke(set)
 }
 
-func (r Record) deny(d keydir.Denial) error {
+func (r Record) revoke(set keydir.Denial) error {
 	w := r.w
 	all, err := w.InOrder()
 	if err != nil {
 		return err
 	}
-	if err := r.stopRenewals(d); err != nil {
+	if err := r.stopRenewals(set); err != nil {
 		return err
 	}
 	for _, a := range all {
-		held := w.lastRead(a.Public)
-		if len(d.Users[a.Public])+len(d.Signers[a.Public]) == 0 || w.Dir.CheckCurrent(a, held) != nil {
+		serverJWTs := w.lastRead(a.Public)
+		if len(set.Users[a.Public])+len(set.Signers[a.Public]) == 0 || w.Dir.CheckCurrent(a, serverJWTs) != nil {
 			continue
 		}
-		if _, _, err := r.Ensure(DenialSpec(a, d, held, w.Now())); err != nil {
+		if _, _, err := r.Ensure(DenialSpec(a, set, serverJWTs, w.Now())); err != nil {
 			return err
 		}
 	}
 	system := w.Dir.SystemAccount()
-	if held := w.lastRead(system); len(d.Users[system]) > 0 && !w.Dir.SystemAhead(held) {
-		if err := r.mergeSystem(held, d.Users[system]); err != nil {
+	if serverJWTs := w.lastRead(system); len(set.Users[system]) > 0 && !w.Dir.SystemAhead(serverJWTs) {
+		if err := r.mergeSystem(serverJWTs, set.Users[system]); err != nil {
 			return err
 		}
 	}
-	return r.preload()
+	return r.writeServerConfig()
 }
 
-// lastRead is [Writer.Held] without the network.
-func (w *Writer) lastRead(account string) (held []string) {
+// lastRead is like [Writer.Held], but returns only the cached JWTs and asks no server.
+func (w *Writer) lastRead(account string) (serverJWTs []string) {
 	for _, byAccount := range w.known {
-		held = sorted.Set(held, byAccount[account].All())
+		serverJWTs = sorted.Set(serverJWTs, byAccount[account].All())
 	}
-	return held
+	return serverJWTs
 }
 
 // stopRenewals records which listed users apply must not renew, and how long each revocation is needed.
-func (r Record) stopRenewals(d keydir.Denial) error {
+func (r Record) stopRenewals(set keydir.Denial) error {
 	w := r.w
-	roster, err := w.Dir.Roster(w.Space)
+	listedUsers, err := w.Dir.Roster(w.Space)
 	if err != nil {
 		return err
 	}
-	for _, m := range roster.Users {
-		revoked := d.Users[m.Newest().Account]
+	for _, m := range listedUsers.Users {
+		revoked := set.Users[m.Newest().Account]
 		if revoked[jwt.All] > 0 || revoked[m.Newest().User] > 0 {
 			m.Revoked = true
 			m.Removed = false
 		}
 	}
-	for _, i := range roster.Ended { // a killed apply may have been about to replace it
-		if roster.Users[i.Name] == nil && slices.Contains(d.Keys, i.User) {
-			roster.Users[i.Name] = &keydir.Member{Issued: []keydir.Issued{i}, Revoked: true}
+	for _, i := range listedUsers.Ended { // a killed apply may have been about to replace this credential
+		if listedUsers.Users[i.Name] == nil && slices.Contains(set.Keys, i.User) {
+			listedUsers.Users[i.Name] = &keydir.Member{Issued: []keydir.Issued{i}, Revoked: true}
 		}
 	}
-	if err := w.Dir.WriteRoster(w.Space, roster, w.Now()); err != nil {
+	if err := w.Dir.WriteRoster(w.Space, listedUsers, w.Now()); err != nil {
 		return err
 	}
 	var users []string
-	for account, revoked := range d.Users {
-		if account != w.Dir.SystemAccount() { // its revocations are never dropped
+	for account, revoked := range set.Users {
+		if account != w.Dir.SystemAccount() { // the system account keeps its revocations forever
 			users = sorted.Set(users, sorted.Keys(revoked))
 		}
 	}
-	return w.Dir.RecordRevoked(w.Space, users, d.Given, w.Now())
+	return w.Dir.RecordRevoked(w.Space, users, set.Given, w.Now())
 }

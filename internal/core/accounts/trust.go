@@ -18,8 +18,8 @@ import (
 // users of the account, at the latest after its next start.
 var ErrUntrusted = errors.New("a push would lock out all users of the account")
 
-// CheckTrusts fails unless every server trusts a key to sign accounts. If a server does not show whom it trusts, the key must be one that
-// has signed what it was last seen to have of the account.
+// CheckTrusts fails unless every server trusts a key to sign accounts. If a server does not report its trusted keys, the key must have signed
+// one of the account's JWTs that were last read from the servers.
 func (l *Link) CheckTrusts(account, key string) error {
 	var members []*census.Server
 	if l.Census != nil {
@@ -44,7 +44,7 @@ func (l *Link) Distrusts(token string) bool {
 	return token != "" && l.CheckTrusts("", issuerOf(token)) != nil
 }
 
-func (l *Link) noteSigners(account string, tokens []string) {
+func (l *Link) recordSigners(account string, tokens []string) {
 	if l.signers == nil {
 		l.signers = map[string][]string{}
 	}

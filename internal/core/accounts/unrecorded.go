@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Renew replaces the system credentials that are due. The servers get the new key before the directory does, so that a failure changes
-// nothing here. The caller holds the lock of [keydir.Dir.Lock].
+// Renew replaces the system credentials that are due. The servers get the new key before the directory does, so that a failed push leaves the
+// directory unchanged. The caller holds the lock of [keydir.Dir.Lock].
 func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
 	if err := w.pushRenewal(ctx, rand); err != nil {
 		return err
@@ -25,19 +25,19 @@ func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
 }
 
 func (w *Writer) pushRenewal(ctx context.Context, rand io.Reader) error {
-	t := w.newTurn()
-	defer t.end(ctx)
-	t.await(ctx, w.Wait)
-	t.mark(ctx) // also beside a frozen run, or the credentials would expire
+	lock := w.newPushLock()
+	defer lock.release(ctx)
+	lock.acquire(ctx, w.Wait)
+	lock.subscribe(ctx) // continue even if a frozen run has the lock, or the credentials would expire
 	w.Links[0].Listen(ctx)
 	w.Forget()
-	held, err := w.Held(ctx, w.Dir.SystemAccount())
+	serverJWTs, err := w.Held(ctx, w.Dir.SystemAccount())
 	if err != nil {
 		return err
 	}
 	var next *keydir.Renewal
 	err = w.Update(ctx, func(Record) (err error) {
-		next, err = w.Dir.DraftRenewal(held, w.Now(), rand)
+		next, err = w.Dir.DraftRenewal(serverJWTs, w.Now(), rand)
 		return err
 	})
 	if err != nil {
@@ -46,11 +46,11 @@ func (w *Writer) pushRenewal(ctx context.Context, rand io.Reader) error {
 	if err := w.Push(ctx, next.JWT); err != nil {
 		return err
 	}
-	w.noteTaken(next.Taken)
+	w.reportMerged(next.Taken)
 	return w.Update(ctx, func(Record) error { return w.Dir.CommitRenewal(next) })
 }
 
-// Push sends a JWT as it is to the servers of all links. See [Link.Push].
+// Push sends a JWT unchanged to the servers of all links. See [Link.Push].
 func (w *Writer) Push(ctx context.Context, token string) error {
 	w.Forget()
 	for _, l := range w.Links {
@@ -61,16 +61,16 @@ func (w *Writer) Push(ctx context.Context, token string) error {
 	return nil
 }
 
-// Close makes an account refuse all connections. The record keeps its usual JWT. See [keydir.Dir.Shut].
-func (w *Writer) Close(ctx context.Context, accountJWT string, held []string, p keydir.Passage, visitor nkeys.KeyPair) error {
-	token, err := w.Dir.Shut(accountJWT, held, p, visitor, w.Now())
+// Close makes an account refuse all connections. The directory keeps the account's normal JWT. See [keydir.Dir.Shut].
+func (w *Writer) Close(ctx context.Context, accountJWT string, serverJWTs []string, p keydir.Passage, restoreAccount nkeys.KeyPair) error {
+	token, err := w.Dir.Shut(accountJWT, serverJWTs, p, restoreAccount, w.Now())
 	if err != nil {
 		return err
 	}
 	return w.Push(ctx, token)
 }
 
-// Visit pushes a temporary account that imports from a closed one, and returns its key. See [keydir.Dir.Visitor].
+// Visit pushes a temporary account that imports from a blocked account, and returns its key. See [keydir.Dir.Visitor].
 func (w *Writer) Visit(ctx context.Context, a *keydir.Account, p keydir.Passage, prefix string, until time.Time, rand io.Reader) (nkeys.KeyPair, error) {
 	key, token, err := w.Dir.Visitor(a, p, prefix, w.Now(), until, rand)
 	if err != nil {
@@ -83,13 +83,13 @@ func (w *Writer) Visit(ctx context.Context, a *keydir.Account, p keydir.Passage,
 	return key, nil
 }
 
-// Sign signs an account whose record is an nsc store. The JWT is dated now, but at least one second after last.
+// Sign signs an account that is kept in an nsc store. The JWT is dated now, but at least one second after last.
 func Sign(d keydir.Document, key nkeys.KeyPair, now time.Time, last int64) (string, error) {
 	return keydir.SealAccount(d, key, now, last)
 }
 
-// SwapKey returns an account's JWT with one more signing key, and without another. It keeps all other claims, known or not.
-func SwapKey(token, with, without string, key nkeys.KeyPair, now time.Time) (string, error) {
+// SwapKey adds one signing key to an account's JWT, removes another, and signs the JWT again. It keeps all other claims, even unknown ones.
+func SwapKey(token, add, remove string, key nkeys.KeyPair, now time.Time) (string, error) {
 	var doc keydir.Document
 	var claims jwt.ClaimsData
 	if err := errors.Join(keydir.Payload(token, &doc), keydir.Payload(token, &claims)); err != nil {
@@ -102,8 +102,8 @@ func SwapKey(token, with, without string, key nkeys.KeyPair, now time.Time) (str
 	keys, _ := body["signing_keys"].([]any)
 	keys = slices.DeleteFunc(keys, func(entry any) bool {
 		plain, _ := entry.(string)
-		return plain != "" && (plain == with || plain == without)
+		return plain != "" && (plain == add || plain == remove)
 	})
-	body["signing_keys"] = append(keys, with)
+	body["signing_keys"] = append(keys, add)
 	return Sign(doc, key, now, claims.IssuedAt)
 }

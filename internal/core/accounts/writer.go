@@ -22,30 +22,30 @@ import (
 // Writer changes the accounts of one space, and the system account. It is not safe for concurrent use, but several may work on one directory.
 type Writer struct {
 	Dir   *keydir.Dir
-	Space string // "" for the system account alone
+	Space string // "" to change only the system account
 	Now   func() time.Time
-	Wait  time.Duration // for one holder of a lock or of the turn
+	Wait  time.Duration // how long to wait for each holder of a file lock or of the push lock
 	Notes io.Writer
 
 	Links   []*Link           // the broker that the command names, and then the directory's other brokers
 	Timeout time.Duration     // how long the servers may take to enforce a push
-	Pushed  func(name string) // called for each account that the servers took; may be nil
+	Pushed  func(name string) // called for each account that the servers accepted; may be nil
 
-	// Urgent marks a revocation. If it cannot write the record, it changes only the servers' JWTs.
+	// Urgent is set for a revocation. If the run cannot write to the directory, it changes only the servers' JWTs.
 	Urgent bool
-	// Detached says that another run may be changing the record elsewhere, so that this one must not.
+	// Detached forbids changing the directory's accounts, because another run may be changing them elsewhere.
 	Detached bool
 
-	denial    keydir.Denial                 // of this run; it may not be on record
-	known     map[*Link]map[string]Versions // readings since the last push, by account
-	lost      map[*Link]error               // other brokers that have stopped answering
-	unwritten error                         // why server.conf is out of date
+	revocationSet keydir.Denial                 // what this run revokes; the directory may not have stored it
+	known         map[*Link]map[string]Versions // the JWTs that were read since the last push, by account
+	lost          map[*Link]error               // other brokers that have stopped answering
+	configErr     error                         // why server.conf is out of date
 }
 
-// Record is a directory whose accounts are locked. Only [Writer.Update] makes one, so nobody can act on what it read before the lock.
+// Record edits a directory whose accounts are locked. Only [Writer.Update] creates one, so no edit can rely on a read before the lock.
 type Record struct{ w *Writer }
 
-// Update locks the accounts, applies the denials that wait for the lock, and calls edit. edit must not wait for a server or a person.
+// Update locks the accounts, applies the revocation sets that wait for the lock, and calls edit. edit must not wait for a server or a person.
 func (w *Writer) Update(ctx context.Context, edit func(Record) error) error {
 	unlock, err := keydir.AwaitAccounts(ctx, w.Dir, w.Wait)
 	if err != nil {
@@ -53,110 +53,109 @@ func (w *Writer) Update(ctx context.Context, edit func(Record) error) error {
 	}
 	defer unlock()
 	r := Record{w}
-	if w.defers() {
-		if err := keydir.TakeDeferred(w.Dir, w.Space, r.denyLate); err != nil {
+	if w.hasDeferred() {
+		if err := keydir.TakeDeferred(w.Dir, w.Space, r.revokeDeferred); err != nil {
 			return err
 		}
 	}
 	return edit(r)
 }
 
-func (w *Writer) defers() bool {
-	return w.Space != "" && keydir.HasDeferred(w.Dir, w.Space) && !w.away()
+func (w *Writer) hasDeferred() bool {
+	return w.Space != "" && keydir.HasDeferred(w.Dir, w.Space) && !w.migrating()
 }
 
-// Settle applies the denials that wait for the lock, if there are any.
+// Settle applies the revocation sets that wait for the lock, if there are any.
 func (w *Writer) Settle(ctx context.Context) error {
-	if !w.defers() {
+	if !w.hasDeferred() {
 		return nil
 	}
 	return w.Update(ctx, func(Record) error { return nil })
 }
 
-// away reports whether the space is being moved or restored. The servers then have JWTs that admit no connection, while the directory
-// keeps the usual ones.
-func (w *Writer) away() bool {
+// migrating reports whether the space is being moved or restored. The servers' JWTs then block all connections; the directory's do not.
+func (w *Writer) migrating() bool {
 	info, _ := w.Dir.Space(w.Space) // a space that is being made has no record yet
 	return info.Away != ""
 }
 
-// Ensure creates an account, or brings it in line with a spec. See [keydir.Dir.EnsureAccount].
+// Ensure creates an account, or updates it to match a spec. See [keydir.Dir.EnsureAccount].
 func (r Record) Ensure(spec keydir.AccountSpec) (*keydir.Account, keydir.Change, error) {
 	return r.w.Dir.EnsureAccount(spec)
 }
 
-// EditSystem makes the next revision of the system account. It keeps the revocations and renewals in held, the servers' JWTs.
-func (r Record) EditSystem(held []string, edit func(*jwt.AccountClaims)) error {
-	return r.w.Dir.ReviseSystem(held, edit, r.w.Now())
+// EditSystem makes the next revision of the system account. It keeps the revocations and renewals in serverJWTs.
+func (r Record) EditSystem(serverJWTs []string, edit func(*jwt.AccountClaims)) error {
+	return r.w.Dir.ReviseSystem(serverJWTs, edit, r.w.Now())
 }
 
-// AddSystemKey begins or resumes a rotation of the system account's key. Its result supersedes the JWTs in held.
-func (r Record) AddSystemKey(held []string, o keydir.Options) error {
+// AddSystemKey begins or resumes a rotation of the system account's key. The new JWT supersedes serverJWTs.
+func (r Record) AddSystemKey(serverJWTs []string, o keydir.Options) error {
 	d := r.w.Dir
-	token, err := d.SystemWith(held)
+	token, err := d.SystemWith(serverJWTs)
 	if err != nil {
 		return err
 	}
 	if token != d.System().JWT {
-		if err := r.EditSystem(held, func(*jwt.AccountClaims) {}); err != nil {
+		if err := r.EditSystem(serverJWTs, func(*jwt.AccountClaims) {}); err != nil {
 			return err
 		}
 	}
 	return d.StageSystem(o)
 }
 
-// DropOldSystemKeys leaves the system account only the key of [Record.AddSystemKey].
+// DropOldSystemKeys removes every signing key of the system account, except the key that [Record.AddSystemKey] added.
 func (r Record) DropOldSystemKeys() error { return r.w.Dir.DropSystem(r.w.Now()) }
 
-// ReplaceOperator signs all accounts of the directory with a new key. It keeps the revocations in held.
-func (r Record) ReplaceOperator(held []string, rand io.Reader) error {
-	return r.w.Dir.RotateOperatorKeeping(r.w.Now(), rand, held)
+// ReplaceOperator signs all accounts of the directory with a new key. It keeps the revocations in serverJWTs.
+func (r Record) ReplaceOperator(serverJWTs []string, rand io.Reader) error {
+	return r.w.Dir.RotateOperatorKeeping(r.w.Now(), rand, serverJWTs)
 }
 
-// Resign signs all accounts of a guest with another key of its operator. See [keydir.ReplaceSigner].
-func (r Record) Resign(operator string, key nkeys.KeyPair, held []string) error {
-	return keydir.ReplaceSigner(r.w.Dir, operator, key, held, r.w.Now())
+// Resign signs all accounts of a directory under an external operator with another key of that operator. See [keydir.ReplaceSigner].
+func (r Record) Resign(operator string, key nkeys.KeyPair, serverJWTs []string) error {
+	return keydir.ReplaceSigner(r.w.Dir, operator, key, serverJWTs, r.w.Now())
 }
 
 // Restore writes the accounts and files of a backup. See [keydir.Dir.Unpack].
-func (r Record) Restore(b *keydir.Bundle, note *keydir.Restoring) error {
-	return keydir.UnpackJoined(r.w.Dir, r.w.Space, b, note, r.w.Now())
+func (r Record) Restore(b *keydir.Bundle, state *keydir.Restoring) error {
+	return keydir.UnpackJoined(r.w.Dir, r.w.Space, b, state, r.w.Now())
 }
 
-// Supersede dates an account's JWT after those in held, such as the one that shut it, and returns it.
-func (r Record) Supersede(id string, held []string) (string, error) {
+// Supersede returns an account's JWT, dated after serverJWTs, so that it replaces a JWT that blocks all connections.
+func (r Record) Supersede(id string, serverJWTs []string) (string, error) {
 	a, err := r.w.Dir.Account(r.w.Space, id)
 	if err != nil {
 		return "", err
 	}
-	return r.w.Dir.Reopen(a, held, r.w.Now())
+	return r.w.Dir.Reopen(a, serverJWTs, r.w.Now())
 }
 
-// preload writes the accounts into server.conf. That of a copied directory stays, because only it names the old location.
-func (r Record) preload() error {
+// writeServerConfig writes the accounts into server.conf. It skips a copied directory, where only that file names the old location.
+func (r Record) writeServerConfig() error {
 	d := r.w.Dir
 	if d.CopiedFrom() != "" {
 		return nil
 	}
 	_, _, err := d.WriteServerConfig(d.ConfigOptions())
-	if err != nil && r.w.Urgent { // it reads the accounts of all spaces, whose damage must not stop a revocation
-		r.w.unwritten = exit.WithHint(fmt.Errorf("the revocation is recorded, but server.conf lacks it: %w", err), "repair that, and run it again")
+	if err != nil && r.w.Urgent { // server.conf needs all spaces, but a damaged space must not stop a revocation
+		r.w.configErr = exit.WithHint(fmt.Errorf("the revocation is recorded, but server.conf lacks it: %w", err), "repair that, and run it again")
 		return nil
 	}
 	return err
 }
 
-// Held returns the distinct JWTs that the servers of all brokers have for an account, sorted. "" stands for a server that has none. It asks
-// the servers only if this run has not done so since its last push.
-func (w *Writer) Held(ctx context.Context, account string) (held []string, err error) {
+// Held returns an account's distinct JWTs on the servers of all brokers, sorted. "" stands for a server that has no JWT of the account. The
+// answers are cached until this run's next push.
+func (w *Writer) Held(ctx context.Context, account string) (serverJWTs []string, err error) {
 	for _, l := range w.Links {
 		v, err := w.read(ctx, l, account)
 		if err != nil {
 			return nil, err
 		}
-		held = sorted.Set(held, v.All())
+		serverJWTs = sorted.Set(serverJWTs, v.All())
 	}
-	return held, nil
+	return serverJWTs, nil
 }
 
 // Unknown reports whether no server of the first broker has an account.
@@ -168,8 +167,8 @@ func (w *Writer) Unknown(ctx context.Context, account string) (bool, error) {
 	return !slices.ContainsFunc(v.All(), func(token string) bool { return token != "" }), err
 }
 
-// Deleted reports whether, at the last reading, a broker still had an account's JWT loaded that none of its resolvers stored. A server
-// locks the users of a deleted account out until it gets another JWT than that one.
+// Deleted reports whether, at the last read, a broker still had an account's JWT loaded that none of its resolvers stored. A server refuses the
+// users of a deleted account until it gets a different JWT.
 func (w *Writer) Deleted(a *keydir.Account) bool {
 	for _, byAccount := range w.known {
 		v := byAccount[a.Public]
@@ -180,20 +179,21 @@ func (w *Writer) Deleted(a *keydir.Account) bool {
 	return false
 }
 
-// Forget makes the next reading ask the servers again.
+// Forget drops the cached JWTs, so that the next read asks the servers again.
 func (w *Writer) Forget() { w.known = nil }
 
-// read returns an error only for the first broker. Another one that fails is left out from then on, so that it does not stop the run.
+// read returns an error only for the first broker. If another broker fails, the run continues without that broker.
 func (w *Writer) read(ctx context.Context, l *Link, account string) (Versions, error) {
 	if v, has := w.known[l][account]; has || w.lost[l] != nil {
 		return v, nil
 	}
 	v, err := l.Read(ctx, account)
-	if held := slice.Filter(v.All(), func(token string) bool { return token != "" }); l != w.Links[0] && len(w.Dir.Signed(account, held)) < len(held) {
+	serverJWTs := slice.Filter(v.All(), func(token string) bool { return token != "" })
+	if l != w.Links[0] && len(w.Dir.Signed(account, serverJWTs)) < len(serverJWTs) {
 		err = errForeign
 	}
 	if err != nil {
-		return Versions{}, w.lose(l, err)
+		return Versions{}, w.dropLink(l, err)
 	}
 	if w.known == nil {
 		w.known = map[*Link]map[string]Versions{}
@@ -207,7 +207,7 @@ func (w *Writer) read(ctx context.Context, l *Link, account string) (Versions, e
 
 var errForeign = errors.New("it has accounts that this operator has not signed")
 
-func (w *Writer) lose(l *Link, err error) error {
+func (w *Writer) dropLink(l *Link, err error) error {
 	if l == w.Links[0] {
 		return err
 	}
@@ -223,7 +223,7 @@ func (w *Writer) lose(l *Link, err error) error {
 	return nil
 }
 
-// InOrder returns the accounts of the space in the order in which servers can take them: exporters before importers, and the callout's last.
+// InOrder returns the space's accounts in the order in which servers accept them: exporters before importers, and the callout account last.
 func (w *Writer) InOrder() ([]*keydir.Account, error) {
 	ids, err := w.Dir.AccountIDs(w.Space)
 	if err != nil {

@@ -33,15 +33,15 @@ func checkSpace(space string) error {
 	return nil
 }
 
-// named returns the sorted names in a folder that match form. Other files belong to the user.
-func named(ctx context.Context, s Store, folder string, form *regexp.Regexp) ([]string, error) {
+// matchingNames returns the sorted names in a folder that match form. Other files belong to the user.
+func matchingNames(ctx context.Context, s Store, folder string, form *regexp.Regexp) ([]string, error) {
 	sizes, err := s.list(ctx, folder)
 	return slice.Filter(sorted.Keys(sizes), form.MatchString), err
 }
 
 // Spaces lists the spaces that have a backup in the store, sorted.
 func Spaces(ctx context.Context, s Store) (spaces []string, err error) {
-	names, err := named(ctx, s, "", spaceForm())
+	names, err := matchingNames(ctx, s, "", spaceForm())
 	if err != nil {
 		return nil, err
 	}
@@ -58,11 +58,11 @@ func Spaces(ctx context.Context, s Store) (spaces []string, err error) {
 }
 
 // List returns the ids of a space's backups, oldest first. It ignores folders without a manifest.
-func List(ctx context.Context, s Store, space string) (whole []string, err error) {
+func List(ctx context.Context, s Store, space string) (complete []string, err error) {
 	if err := checkSpace(space); err != nil {
 		return nil, err
 	}
-	ids, err := named(ctx, s, space, idForm())
+	ids, err := matchingNames(ctx, s, space, idForm())
 	if err != nil {
 		return nil, err
 	}
@@ -72,25 +72,25 @@ func List(ctx context.Context, s Store, space string) (whole []string, err error
 			return nil, err
 		}
 		if _, ok := files[manifestFile]; ok {
-			whole = append(whole, id)
+			complete = append(complete, id)
 		}
 	}
-	return whole, nil
+	return complete, nil
 }
 
-// abandonedAfter is the age at which parts without a manifest count as left by a killed backup.
+// abandonedAfter is the age at which parts without a manifest are taken to be the remains of a killed backup.
 const abandonedAfter = 24 * time.Hour
 
-// Prune deletes old backups and returns their ids. It keeps m and the newest complete ones before it, keep backups in all. It counts and
-// deletes only backups signed by m's operator, so an attacker's backups cannot push out real ones. It also deletes abandoned parts.
-// It keeps the last backup before a loss of the streams, and calls spared with its id. The next one stays too, to show the loss.
+// Prune deletes old backups and abandoned parts, and returns their ids. It keeps m and the newest complete backups before m, keep in all. It
+// counts and deletes only backups signed by m's operator, so an attacker's backups cannot push out real ones. If the streams were lost, it also
+// keeps the last backup before the loss, calls spared with its id, and keeps the next backup as evidence of the loss.
 func Prune(ctx context.Context, s Store, m Manifest, keep int, spared func(id string)) (dropped []string, err error) {
-	ids, err := named(ctx, s, m.Space, idForm())
+	ids, err := matchingNames(ctx, s, m.Space, idForm())
 	if err != nil {
 		return nil, err
 	}
 	later := m
-	var doomed []string
+	var toDelete []string
 	for _, id := range slices.Backward(ids) {
 		if id >= m.ID {
 			continue
@@ -121,16 +121,16 @@ func Prune(ctx context.Context, s Store, m Manifest, keep int, spared func(id st
 			continue
 		case !old.Manifest.completeIn(files):
 		case m.lostBetween(old.Manifest, later):
-			doomed = slices.DeleteFunc(doomed, func(id string) bool { return id == later.ID })
+			toDelete = slices.DeleteFunc(toDelete, func(id string) bool { return id == later.ID })
 			later = old.Manifest
 			spared(id)
 			continue
 		default:
 			later = old.Manifest
 		}
-		doomed = append(doomed, id)
+		toDelete = append(toDelete, id)
 	}
-	for _, id := range doomed {
+	for _, id := range toDelete {
 		if err := drop(ctx, s, path.Join(m.Space, id)); err != nil {
 			return dropped, err
 		}
@@ -149,8 +149,7 @@ func (m Manifest) completeIn(files map[string]int64) bool {
 	return true
 }
 
-// drop removes the files of a backup, and its folder if that has no others. The manifest goes first, so that no backup is ever left with a
-// part missing.
+// drop removes a backup's files, and its folder if that is then empty. The manifest goes first, so that no listed backup lacks a part.
 func drop(ctx context.Context, s Store, folder string) error {
 	if err := s.remove(ctx, path.Join(folder, manifestFile)); err != nil {
 		return err
@@ -171,8 +170,8 @@ func drop(ctx context.Context, s Store, folder string) error {
 	return s.remove(ctx, folder)
 }
 
-// lostBetween guesses whether the servers have lost their store between two backups up to m: most messages were in streams that are gone,
-// or that have begun anew. A stream in memory does that at each restart.
+// lostBetween guesses whether the servers lost their store between two backups: most messages were in streams that are gone, or whose sequence
+// has restarted. It ignores the streams that m, the newest backup, has in memory, because every server restart empties them.
 func (m Manifest) lostBetween(earlier, later Manifest) bool {
 	now := m.streams()
 	then := later.streams()
@@ -200,10 +199,10 @@ func (m Manifest) streams() map[[2]string]Stream {
 	return all
 }
 
-// BeforeLoss returns the last of some earlier backups, given with the newest first, after which the streams seem lost, or "".
+// BeforeLoss returns the id of the newest backup after which the streams seem lost, or "". earlier lists the ids before m, newest first.
 func BeforeLoss(ctx context.Context, s Store, m Manifest, earlier []string) string {
-	const most = 64 // each is a request
-	for _, id := range earlier[:min(len(earlier), most)] {
+	const limit = 64 // each backup costs a request
+	for _, id := range earlier[:min(len(earlier), limit)] {
 		old, err := Find(ctx, s, m.Space, id)
 		if err != nil || old.Manifest.Operator != m.Operator {
 			continue

@@ -64,7 +64,7 @@ func Recipients(ctx context.Context, args []string, read func(path string) ([]by
 	return all, nil
 }
 
-// ParseRecipients reads one public key in each line. It starts no plug-in.
+// ParseRecipients reads one public key from each line. It starts no plug-in.
 func ParseRecipients(ctx context.Context, text string) (all []age.Recipient, err error) {
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
@@ -99,14 +99,14 @@ func parseRecipient(ctx context.Context, key string) (age.Recipient, error) {
 	return pluginRecipient{recipient}, err
 }
 
-// IsIdentity reports whether a text has a private key, and so is no file name.
+// IsIdentity reports whether a text contains a private key, and so is not a file name.
 func IsIdentity(text string) bool {
-	return slices.ContainsFunc([]string{"AGE-SECRET-KEY-", pluginPrefix, "PRIVATE KEY", armor.Header}, func(mark string) bool {
-		return strings.Contains(text, mark)
+	return slices.ContainsFunc([]string{"AGE-SECRET-KEY-", pluginPrefix, "PRIVATE KEY", armor.Header}, func(marker string) bool {
+		return strings.Contains(text, marker)
 	})
 }
 
-// Identities reads a file with age private keys or an SSH private key. If it has a passphrase, the context's person is asked for it.
+// Identities reads a file with age private keys or an SSH private key. If the file has a passphrase, it asks the user with [person.Secret].
 func Identities(ctx context.Context, path string, read func(path string) ([]byte, error)) (all []age.Identity, err error) {
 	if IsIdentity(path) {
 		return nil, exit.Usage(errors.New("--identity takes a file, not the key itself"), "write the key to a file, or pipe it to --identity -")
@@ -133,7 +133,7 @@ func Identities(ctx context.Context, path string, read func(path string) ([]byte
 	return all, err
 }
 
-// ageIdentities puts the keys of plug-ins last, because those may ask for a touch.
+// ageIdentities parses age private keys. It puts plug-in keys last, because a plug-in may ask the user to touch a hardware token.
 func ageIdentities(ctx context.Context, text []byte) ([]age.Identity, error) {
 	var own, plugins []age.Identity
 	for line := range strings.Lines(string(text)) {

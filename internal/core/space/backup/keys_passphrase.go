@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 )
 
-// ErrPassphrase is in the error for a private key whose passphrase was wrong, or could not be asked for.
+// ErrPassphrase matches the error for a private key whose passphrase was wrong, or could not be asked for.
 var ErrPassphrase = errors.New("passphrase")
 
 func askPassphrase(ctx context.Context, name string) ([]byte, error) {
@@ -52,7 +52,7 @@ func decrypted(ctx context.Context, name string, text []byte) ([]byte, error) {
 	}
 	defer clear(typed)
 	identity, err := age.NewScryptIdentity(string(typed))
-	if err != nil { // it is empty
+	if err != nil { // the passphrase is empty
 		return nil, wrongPassphrase(name)
 	}
 	plain, err := age.Decrypt(sealed, identity)
@@ -68,7 +68,7 @@ func decrypted(ctx context.Context, name string, text []byte) ([]byte, error) {
 	return text, nil
 }
 
-// sshIdentity reads an SSH private key. The passphrase is asked for at once, so that no later step waits for it with a lease or a lock.
+// sshIdentity reads an SSH private key. It asks for the passphrase now, so that no later step waits for the user while it holds a lease or lock.
 func sshIdentity(ctx context.Context, name string, text []byte) (age.Identity, error) {
 	identity, err := agessh.ParseIdentity(text)
 	if _, locked := errors.AsType[*ssh.PassphraseMissingError](err); !locked {

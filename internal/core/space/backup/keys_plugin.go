@@ -17,7 +17,7 @@ import (
 
 const pluginPrefix = "AGE-PLUGIN-"
 
-// ErrPlugin matches the failure of one of age's plug-ins, which says nothing about the file.
+// ErrPlugin matches the failure of an age plug-in. Such a failure does not mean that the encrypted file is damaged.
 var ErrPlugin = errors.New("a plug-in of age has failed")
 
 type pluginError struct {
@@ -42,7 +42,7 @@ func PluginFailure(err error) error {
 	return err
 }
 
-// pluginUI lets a plug-in talk to the context's person. Without one, its questions fail.
+// pluginUI lets a plug-in talk to the user. If no user is present, the plug-in's questions fail.
 func pluginUI(ctx context.Context) *plugin.ClientUI {
 	note := func(format string, args ...any) {
 		fmt.Fprintln(person.Stderr(ctx), "cotalctl: note: "+fmt.Sprintf(format, args...))
@@ -67,12 +67,12 @@ func pluginUI(ctx context.Context) *plugin.ClientUI {
 
 type pluginIdentity struct {
 	*plugin.Identity
-	turn *sync.Mutex // the parts of a backup are opened at once, but a person answers one question at a time
+	mu *sync.Mutex // the parts of a backup are opened in parallel, but a person answers one question at a time
 }
 
 func (p pluginIdentity) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
-	p.turn.Lock()
-	defer p.turn.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	key, err := p.Identity.Unwrap(stanzas)
 	if err != nil && !errors.Is(err, age.ErrIncorrectIdentity) {
 		return nil, &pluginError{p.Name(), err}
@@ -82,7 +82,7 @@ func (p pluginIdentity) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
 
 type pluginRecipient struct{ *plugin.Recipient }
 
-// WrapWithLabels is what age calls.
+// WrapWithLabels implements age.RecipientWithLabels.
 func (p pluginRecipient) WrapWithLabels(key []byte) ([]*age.Stanza, []string, error) {
 	stanzas, labels, err := p.Recipient.WrapWithLabels(key)
 	if err != nil {
@@ -91,7 +91,7 @@ func (p pluginRecipient) WrapWithLabels(key []byte) ([]*age.Stanza, []string, er
 	return stanzas, labels, nil
 }
 
-// Plugins returns the programs that encrypting to some recipients needs.
+// Plugins returns the names of the plug-in programs that are needed to encrypt for the recipients.
 func Plugins(recipients []age.Recipient) (programs []string) {
 	for _, r := range recipients {
 		if p, ok := r.(pluginRecipient); ok {

@@ -11,8 +11,8 @@ import (
 	"filippo.io/nistec"
 )
 
-// taggedRecipient is a key in a hardware token. From version 1.4 on, age writes a new type of stanza for it, which an older plug-in skips.
-// That would show only at a restore, so the file gets the earlier type too.
+// taggedRecipient is a key in a hardware token. From version 1.4 on, age writes a new type of stanza for it, which an older plug-in skips. The
+// user would notice that only at a restore, so the file also gets a stanza of the earlier type.
 type taggedRecipient struct{ key *tag.Recipient }
 
 func parseTagged(text string) (age.Recipient, error) {
@@ -54,18 +54,18 @@ func (r taggedRecipient) earlierStanza(fileKey []byte) (*age.Stanza, error) {
 	if err != nil {
 		return nil, err
 	}
-	mark, err := r.key.Tag(encapsulated)
+	keyTag, err := r.key.Tag(encapsulated)
 	encode := base64.RawStdEncoding.EncodeToString
-	return &age.Stanza{Type: kind, Args: []string{encode(mark), encode(encapsulated)}, Body: body}, err
+	return &age.Stanza{Type: kind, Args: []string{encode(keyTag), encode(encapsulated)}, Body: body}, err
 }
 
-// publicKey also returns the earlier type of stanza.
+// publicKey returns the name of the earlier stanza type, and the recipient's key for HPKE.
 func (r taggedRecipient) publicKey() (kind string, public hpke.PublicKey, err error) {
 	if r.key.Hybrid() {
 		public, err = hpke.MLKEM768P256().NewPublicKey(r.key.Bytes())
 		return "mlkem768p256tag", public, err
 	}
-	point, err := nistec.NewP256Point().SetBytes(r.key.Bytes()) // it is compressed
+	point, err := nistec.NewP256Point().SetBytes(r.key.Bytes()) // the point is compressed
 	if err != nil {
 		return "", nil, err
 	}

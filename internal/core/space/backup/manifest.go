@@ -18,8 +18,8 @@ import (
 // Schema identifies the format of a backup's manifest and parts.
 const Schema = "cotalctl/backup/v1"
 
-// agentSchema is the format of a backup for which keys in an ssh-agent matter. Its signature covers a digest of the manifest, because a
-// token signs only short texts, and its keys may be references.
+// agentSchema is the format of a backup that depends on keys in an ssh-agent. Its signature covers a digest of the manifest, because a hardware
+// token signs only short texts. The backup may contain references to keys instead of the keys.
 const agentSchema = "cotalctl/backup/v2"
 
 const (
@@ -42,7 +42,7 @@ type Manifest struct {
 	InAgent []AgentKey `json:"in_agent,omitempty"`
 }
 
-// AgentKey is a key that the backup does not hold.
+// AgentKey is a key that stays in an ssh-agent, and so is not in the backup.
 type AgentKey struct {
 	Role        string `json:"role"`
 	Key         string `json:"key"`
@@ -75,7 +75,7 @@ type Stream struct {
 	InMemory bool `json:"-"` // known only to the run that makes the backup
 }
 
-// Part is one encrypted file. Sizes and digests are those of the stored bytes.
+// Part is one encrypted file. Its sizes and digests describe the encrypted bytes.
 type Part struct {
 	Name   string `json:"name"`
 	Size   int64  `json:"size"`

@@ -32,8 +32,7 @@ type Reader struct {
 // ErrNotFound says that the store has no such backup.
 var ErrNotFound = errors.New("no backup")
 
-// Find reads the manifest of a backup, or of the newest one if id is "". It fails if that backup is damaged, and never falls back to an
-// older one.
+// Find reads the manifest of a backup, or of the newest if id is "". If that backup is damaged, Find fails and tries no older backup.
 func Find(ctx context.Context, s Store, space, id string) (*Reader, error) {
 	if err := checkSpace(space); err != nil {
 		return nil, err
@@ -144,8 +143,7 @@ func (r *Reader) Unlock(ctx context.Context, identities []age.Identity) error {
 	return part.Close()
 }
 
-// Part returns a reader that decrypts a part. All bytes read are authenticated, and a truncated part ends in an error. An unknown name is
-// an fs.ErrNotExist.
+// Part decrypts a part. All bytes read are authenticated, and a truncated part ends in an error. An unknown name gives fs.ErrNotExist.
 func (r *Reader) Part(ctx context.Context, name string) (io.ReadCloser, error) {
 	index := slices.IndexFunc(r.Manifest.Parts, func(p Part) bool { return p.Name == name })
 	if index < 0 {

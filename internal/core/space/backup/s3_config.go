@@ -51,7 +51,7 @@ func openBucket(location string, stall time.Duration) (*bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	core, err := minio.NewCore(endpoint.Host, &minio.Options{Creds: key, Secure: endpoint.Scheme == "https", Transport: bareMatch{transport},
+	core, err := minio.NewCore(endpoint.Host, &minio.Options{Creds: key, Secure: endpoint.Scheme == "https", Transport: unquotedMatch{transport},
 		MaxRetries: maxAttempts, Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), profile["region"])})
 	return &bucket{core, name, prefix}, err
 }
@@ -83,11 +83,11 @@ func awsKeysFile() (*ini.File, string, error) {
 	return awsFile("AWS_SHARED_CREDENTIALS_FILE", "credentials")
 }
 
-// awsFile reads the file that a variable names, or else the one of this name in ~/.aws. A missing file is empty.
+// awsFile reads the file that an environment variable names, or else ~/.aws/NAME. A missing file counts as empty.
 func awsFile(variable, name string) (file *ini.File, path string, err error) {
 	home, _ := os.UserHomeDir()
 	path = cmp.Or(os.Getenv(variable), filepath.Join(home, ".aws", name))
-	if file, err = ini.LoadSources(ini.LoadOptions{Loose: true, AllowNestedValues: true}, path); err != nil { // it may quote a secret
+	if file, err = ini.LoadSources(ini.LoadOptions{Loose: true, AllowNestedValues: true}, path); err != nil { // err may quote a secret
 		return nil, path, exit.Failed(fmt.Errorf("%s cannot be read as an AWS configuration", path), "check its permissions and its syntax")
 	}
 	return file, path, nil

@@ -12,10 +12,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
-// Object is one object in an S3-compatible store, which is replaced only under a condition. Its versions are ETags.
+// Object is one object in an S3-compatible store. Every write is conditional on the object's version, which is its ETag.
 type Object struct {
-	bucket *bucket
-	bare   bool // the store takes If-Match only without quotes, as Ceph does
+	bucket   *bucket
+	unquoted bool // the store takes If-Match only without quotes, as Ceph does
 }
 
 // OpenObject returns the object at BUCKET/KEY. It does not access the store yet.
@@ -27,36 +27,36 @@ func OpenObject(location string) (*Object, error) {
 	return &Object{bucket: b}, err
 }
 
-// Get reports an absent object as fs.ErrNotExist. It reads at most most bytes.
-func (o *Object) Get(ctx context.Context, most int64) (data []byte, version string, err error) {
+// Get returns up to limit bytes of the object, and its version. It reports an absent object as fs.ErrNotExist.
+func (o *Object) Get(ctx context.Context, limit int64) (data []byte, version string, err error) {
 	body, info, _, err := o.bucket.core.GetObject(ctx, o.bucket.name, o.bucket.prefix, minio.GetObjectOptions{})
 	if err == nil {
 		defer body.Close()
-		data, err = io.ReadAll(io.LimitReader(body, most))
+		data, err = io.ReadAll(io.LimitReader(body, limit))
 	}
 	return data, info.ETag, o.bucket.explain(err)
 }
 
 // Put replaces a version of the object, or creates the object if the version is "".
 func (o *Object) Put(ctx context.Context, data []byte, version string) (string, error) {
-	next, err := o.put(ctx, data, version, o.bare)
-	if minio.ToErrorResponse(err).StatusCode != http.StatusPreconditionFailed || version == "" || o.bare {
+	next, err := o.put(ctx, data, version, o.unquoted)
+	if minio.ToErrorResponse(err).StatusCode != http.StatusPreconditionFailed || version == "" || o.unquoted {
 		return next, o.bucket.explain(err)
 	}
-	if _, now, failed := o.Get(ctx, 0); failed == nil && now == version { // the condition held, so the store has not understood it
+	if _, now, failed := o.Get(ctx, 0); failed == nil && now == version { // the version matches, so the store rejects the quotes
 		next, err = o.put(ctx, data, version, true)
-		o.bare = err == nil
+		o.unquoted = err == nil
 	}
 	return next, o.bucket.explain(err)
 }
 
-func (o *Object) put(ctx context.Context, data []byte, version string, bare bool) (string, error) {
+func (o *Object) put(ctx context.Context, data []byte, version string, unquoted bool) (string, error) {
 	opts := minio.PutObjectOptions{DisableContentSha256: true}
 	switch {
 	case version == "":
 		opts.SetMatchETagExcept("*")
-	case bare:
-		ctx = context.WithValue(ctx, bareMatch{}, version)
+	case unquoted:
+		ctx = context.WithValue(ctx, unquotedMatch{}, version)
 	default:
 		opts.SetMatchETag(version)
 	}
@@ -64,12 +64,12 @@ func (o *Object) put(ctx context.Context, data []byte, version string, bare bool
 	return info.ETag, err
 }
 
-// bareMatch adds the If-Match that a write's context has under this key, because minio-go always quotes it. A signature need not cover
-// that header.
-type bareMatch struct{ next http.RoundTripper }
+// unquotedMatch sets If-Match without quotes, which minio-go cannot do. The type is also the context key under which a write passes the ETag.
+// The request's signature need not cover that header.
+type unquotedMatch struct{ next http.RoundTripper }
 
-func (t bareMatch) RoundTrip(req *http.Request) (*http.Response, error) {
-	if version, ok := req.Context().Value(bareMatch{}).(string); ok && req.Method == http.MethodPut {
+func (t unquotedMatch) RoundTrip(req *http.Request) (*http.Response, error) {
+	if version, ok := req.Context().Value(unquotedMatch{}).(string); ok && req.Method == http.MethodPut {
 		req = req.Clone(req.Context())
 		req.Header.Set("If-Match", version)
 	}

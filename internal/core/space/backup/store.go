@@ -21,9 +21,9 @@ type Store interface {
 	put(ctx context.Context, key string, r io.Reader) error
 	// get reports an absent key as fs.ErrNotExist.
 	get(ctx context.Context, key string) (io.ReadCloser, error)
-	// list returns the size of each file and folder directly in a folder, by name; an absent folder has none.
+	// list returns the size of each file and folder directly in a folder, by name. An absent folder counts as empty.
 	list(ctx context.Context, folder string) (map[string]int64, error)
-	// remove drops a file or an empty folder; an absent one is fine.
+	// remove deletes a file or an empty folder. An absent key is not an error.
 	remove(ctx context.Context, key string) error
 }
 

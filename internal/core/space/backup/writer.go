@@ -140,7 +140,7 @@ func (w *Writer) Commit(m Manifest, operator Signer) (err error) {
 	return nil
 }
 
-// Abort ends the open parts and removes what was stored, as far as the store answers. After a Commit that succeeded it removes nothing.
+// Abort cancels the open parts, and tries to remove what was stored. After a successful Commit it removes nothing.
 func (w *Writer) Abort() {
 	w.cancel()
 	w.uploads.Wait()

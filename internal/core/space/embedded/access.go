@@ -17,7 +17,7 @@ import (
 type AccessError struct {
 	Dir   string // space directory
 	Path  string
-	Owner int // user id; this process's if only the mode is wrong
+	Owner int // user id of the file's owner; it is this process's user if only the mode is wrong
 	Mode  fs.FileMode
 }
 
@@ -56,20 +56,19 @@ const (
 	enters = 1
 )
 
-// opened maps a file extension to the access that nats-server needs (see its filestore.go and dirstore.go). A file that it replaces as a
-// whole only needs to be readable. It opens no other files.
-var opened = map[string]uint32{".inf": reads, ".sum": reads, ".key": reads, ".dat": reads, ".db": reads | writes, ".blk": reads | writes,
+// neededAccess maps a file extension to the access that nats-server needs (see its filestore.go and dirstore.go). A file that the server
+// replaces as a whole only needs to be readable. The server opens no other files.
+var neededAccess = map[string]uint32{".inf": reads, ".sum": reads, ".key": reads, ".dat": reads, ".db": reads | writes, ".blk": reads | writes,
 	".jwt": reads | writes, ".tmp": writes}
 
-// list returns the subdirectories of a store directory, or none if it is missing. It fails if nats-server could not open the directory or a
-// file in it.
+// list returns the subdirectories of a store directory, which may be missing. It fails if nats-server could not open dir or a file in dir.
 func list(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err == nil {
 		err = access(dir, reads|writes|enters)
 	}
 	if err != nil {
-		return nil, denied(dir, err)
+		return nil, explainOpen(dir, err)
 	}
 	var out []string
 	for _, e := range entries {
@@ -82,17 +81,17 @@ func list(dir string) ([]string, error) {
 		}
 		if mode.IsDir() {
 			out = append(out, e.Name())
-		} else if how, known := opened[filepath.Ext(path)]; known {
+		} else if how, known := neededAccess[filepath.Ext(path)]; known {
 			if err := access(path, how); err != nil {
-				return nil, denied(path, err)
+				return nil, explainOpen(path, err)
 			}
 		}
 	}
 	return out, nil
 }
 
-// denied converts the error from opening a path. It returns nil for a missing path.
-func denied(path string, err error) error {
+// explainOpen turns a permission error into an [AccessError], and wraps other errors. It returns nil for a missing path.
+func explainOpen(path string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -46,7 +46,7 @@ func StartCluster(ctx context.Context, dir *keydir.Dir, stores string, n int) (*
 	return c, nil
 }
 
-// add starts a server with routes to those that run.
+// add starts a server with routes to the servers that already run.
 func (c *Cluster) add(ctx context.Context, dir *keydir.Dir, o keydir.ServerOptions) error {
 	text, err := dir.ServerConfig(o)
 	if err != nil {

@@ -1,5 +1,3 @@
-// Package embedded runs a nats-server in this process on a space directory. It uses the same configuration as a stock nats-server, and
-// refuses stores that another broker uses or that are damaged. Start in embedded.go.
 package embedded
 
 import (
@@ -24,7 +22,7 @@ type Options struct {
 	Config keydir.ServerOptions // port -1 picks a free port
 	// Announce records the broker in the directory, so that other commands connect to it while it runs.
 	Announce bool
-	// Lasting says that the broker is for clients, and will be announced. Revocations then wait for it.
+	// Lasting says that the broker will serve clients, and will be announced later. Revocations wait until it has started.
 	Lasting bool
 	Logger  server.Logger // nil turns logging off
 	// Stopping is called when Shutdown begins, with the number of consumers to close. It may be nil.
@@ -104,7 +102,7 @@ func (s *Server) start(ctx context.Context, o Options) error {
 		return fmt.Errorf("server configuration: %w", err)
 	}
 	opts.NoSigs = true
-	opts.MaxClosedClients = 256              // the server keeps the JWT of each, and its default of 10,000 grows to 200 MB as credentials are renewed
+	opts.MaxClosedClients = 256              // the server keeps each closed client's JWT; with renewals, the default of 10,000 grows to 200 MB
 	opts.PidFile, opts.PortsFileDir = "", "" // these files would suggest a stock server
 	if err = s.admitLocal(opts.TLSConfig); err == nil {
 		s.srv, err = server.NewServer(opts)

@@ -40,11 +40,11 @@ func (e *StoreError) Hint() string {
 }
 
 // checkStores finds files that nats-server cannot open, and streams and consumers with incomplete metadata. The server would skip them with
-// only a logged warning. It repairs what it can, and reads no messages.
+// only a logged warning. checkStores repairs what it can, and reads no messages.
 func checkStores(dir string) error {
 	_, err := list(filepath.Join(dir, resolverDir))
 	if err == nil {
-		err = sweep(filepath.Join(dir, jetstreamDir))
+		err = repairJetStream(filepath.Join(dir, jetstreamDir))
 	}
 	if denied, ok := errors.AsType[*AccessError](err); ok {
 		denied.Dir = dir
@@ -52,9 +52,9 @@ func checkStores(dir string) error {
 	return err
 }
 
-// sweep repairs the JetStream store. nats-server writes meta.inf and then meta.sum. A kill in between leaves a directory that every later
+// repairJetStream repairs the store. nats-server writes meta.inf and then meta.sum. A kill in between leaves a directory that every later
 // start skips, so a stream created over it is lost at the next restart.
-func sweep(jetstream string) error {
+func repairJetStream(jetstream string) error {
 	accounts, err := list(jetstream)
 	if err != nil {
 		return err
@@ -63,14 +63,14 @@ func sweep(jetstream string) error {
 		if !strings.HasPrefix(account, "A") {
 			continue
 		}
-		if err := sweepAccount(filepath.Join(jetstream, account)); err != nil {
+		if err := repairAccount(filepath.Join(jetstream, account)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func sweepAccount(dir string) error {
+func repairAccount(dir string) error {
 	if _, err := list(dir); err != nil {
 		return err
 	}
@@ -82,20 +82,20 @@ func sweepAccount(dir string) error {
 		if strings.HasPrefix(name, ".") {
 			continue // a deleted stream, whose directory nats-server removes
 		}
-		if err := sweepStream(filepath.Join(dir, "streams", name), name); err != nil {
+		if err := repairStream(filepath.Join(dir, "streams", name), name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func sweepStream(dir, name string) error {
+func repairStream(dir, name string) error {
 	for _, d := range []string{dir, filepath.Join(dir, "msgs")} {
 		if _, err := list(d); err != nil {
 			return err
 		}
 	}
-	if err := (asset{dir: dir, key: name, data: "msgs", ending: ".blk", summed: true}).repair(); err != nil {
+	if err := (asset{dir: dir, key: name, data: "msgs", extension: ".blk", verified: true}).repair(); err != nil {
 		return err
 	}
 	consumers, err := list(filepath.Join(dir, "obs"))
@@ -107,7 +107,7 @@ func sweepStream(dir, name string) error {
 		if _, err := list(at); err != nil {
 			return err
 		}
-		if err := (asset{dir: at, key: name + "/" + consumer, data: ".", ending: ".dat"}).repair(); err != nil {
+		if err := (asset{dir: at, key: name + "/" + consumer, data: ".", extension: ".dat"}).repair(); err != nil {
 			return err
 		}
 	}
@@ -116,13 +116,12 @@ func sweepStream(dir, name string) error {
 
 // asset is the directory of a stream or consumer.
 type asset struct {
-	dir, key     string // key is the key of its checksum
-	data, ending string // folder and extension of its data files
-	summed       bool   // nats-server verifies the checksum; otherwise it only has to exist
+	dir, key        string // key is the input from which the checksum's hash key is derived
+	data, extension string // folder and extension of its data files
+	verified        bool   // nats-server verifies the checksum; if false, meta.sum only has to exist
 }
 
-// repair rewrites a missing or outdated checksum if meta.inf is intact. Otherwise it removes the directory if that has no data, and fails
-// if it has.
+// repair corrects the checksum if meta.inf is intact. If meta.inf is damaged, it removes a directory without data, and otherwise fails.
 func (a asset) repair() error {
 	if _, err := os.Lstat(filepath.Join(a.dir, "meta.key")); err == nil {
 		return &StoreError{Path: a.dir, Encrypted: true}
@@ -141,13 +140,13 @@ func (a asset) repair() error {
 	}
 	var config struct{ Name string }
 	if json.Unmarshal(meta, &config) == nil && config.Name == filepath.Base(a.dir) {
-		if !a.summed && len(have) > 0 {
+		if !a.verified && len(have) > 0 {
 			return nil
 		}
 		return files.Replace(filepath.Join(a.dir, "meta.sum"), []byte(want))
 	}
-	held, err := hasData(filepath.Join(a.dir, a.data), a.ending)
-	if err == nil && held {
+	nonEmpty, err := hasData(filepath.Join(a.dir, a.data), a.extension)
+	if err == nil && nonEmpty {
 		err = &StoreError{Path: a.dir}
 	}
 	if err != nil {
@@ -167,7 +166,7 @@ func checksum(key string, meta []byte) (string, error) {
 	return hex.EncodeToString(hash.Sum(nil)), nil
 }
 
-// readMeta reads a file of metadata; one that is absent is empty.
+// readMeta reads a metadata file. A missing file counts as empty.
 func readMeta(dir, name string) ([]byte, error) {
 	data, err := os.ReadFile(filepath.Join(dir, name))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -177,7 +176,7 @@ func readMeta(dir, name string) ([]byte, error) {
 }
 
 // hasData reports whether any file with the given extension is not empty.
-func hasData(dir, ending string) (bool, error) {
+func hasData(dir, extension string) (bool, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -186,7 +185,7 @@ func hasData(dir, ending string) (bool, error) {
 		return false, err
 	}
 	for _, e := range entries {
-		if !strings.HasSuffix(e.Name(), ending) {
+		if !strings.HasSuffix(e.Name(), extension) {
 			continue
 		}
 		info, err := e.Info()
@@ -203,7 +202,7 @@ func hasData(dir, ending string) (bool, error) {
 // Room is the size of one kind of storage, and how much of it the streams have reserved, in bytes.
 type Room struct{ Max, Reserved int64 }
 
-// Rooms returns the broker's storage.
+// Rooms returns the size and the reserved part of the broker's disk and memory storage.
 func (s *Server) Rooms() (disk, memory Room, err error) {
 	inMemory, onDisk, err := natsServer(s).JetStreamReservedResources()
 	if err != nil {

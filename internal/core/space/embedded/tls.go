@@ -12,11 +12,11 @@ import (
 	"time"
 )
 
-// Pin returns what keydir.Running has about the broker's certificates. Both are "" without TLS.
+// Pin returns the digest of the broker's certificate, and the client certificate for local commands. Both are "" without TLS.
 func (s *Server) Pin() (digest, client string) { return s.pin, s.client }
 
-// admitLocal prepares a client listener with TLS for the commands on this machine. If the listener requires client certificates, it makes
-// one for them. That widens no access: the key stays in the space directory, beside the keys that sign users.
+// admitLocal lets commands on this machine connect to a TLS listener. If the listener requires client certificates, it creates a certificate
+// for those commands. This gives no new access: the key stays in the space directory, beside the keys that sign users.
 func (s *Server) admitLocal(config *tls.Config) error {
 	if config == nil {
 		return nil
