@@ -89,7 +89,7 @@ func inForce(dir string, at target.State) (path string, watched []string, err er
 	}
 	rec, err := record.Read(dir, at.Policy)
 	if err == nil {
-		path, err = record.InForce(rec)
+		path, err = record.ProvisionedContract(rec)
 	}
 	return path, record.Files(rec), err
 }

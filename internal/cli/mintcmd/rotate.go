@@ -130,7 +130,7 @@ func (c *RotateSystemCmd) run(a *app.App) error {
 	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
 		return err
 	}
-	if len(change.Told()) > 0 {
+	if len(change.Reached()) > 0 {
 		a.Next("cotalctl doctor%s", a.Repeat("space")+a.Reach())
 	} else {
 		nextRestart(a)

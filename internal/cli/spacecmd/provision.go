@@ -83,7 +83,7 @@ func (c *ProvisionSpaceCmd) run(a *app.App) error {
 		c.Offer(a, change.Verdict.Items)
 	}
 	if err == nil && !c.Adopt && !c.Plan && change.Plan.Pending() > 0 {
-		a.NextOnServers(c.Name, change.Told())
+		a.NextOnServers(c.Name, change.Reached())
 	}
 	return err
 }

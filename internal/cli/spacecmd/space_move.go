@@ -77,7 +77,7 @@ func (c *SpaceMoveCmd) RunIn(a *app.App, env *space.Env) error {
 	if err := change.Apply(); err != nil {
 		return err
 	}
-	where := "and is active on " + strings.Join(change.Told(), ", ")
+	where := "and is active on " + strings.Join(change.Reached(), ", ")
 	if change.Plan.Pending() == 0 {
 		where = "by an earlier run; this one has asked no server"
 	}

@@ -299,7 +299,7 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 		}
 		a.Work.Trace(start)
 		r.Restored, result = true, "is restored into "+show.Path(c.Dir)+"; no running server has it yet"
-		if told := change.Told(); len(told) > 0 {
+		if told := change.Reached(); len(told) > 0 {
 			result = "is restored, and active on " + strings.Join(told, ", ")
 		}
 	}
@@ -307,7 +307,7 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 		app.PrintLines(a.Stdout, "space "+r.Space+" "+result)
 	}
 	if !c.Plan && !c.All {
-		a.NextOnServers(r.Space, change.Told())
+		a.NextOnServers(r.Space, change.Reached())
 	}
 	return nil
 }

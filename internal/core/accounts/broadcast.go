@@ -15,8 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
 
-// ErrNobody means that no server listens for a request. Servers with a cache or memory resolver do not listen for lookups.
-var ErrNobody = errors.New("no server answers: this needs a server with a full resolver, and a connection in its system account")
+// ErrNoResolver means that no server listens for a request. Servers with a cache or memory resolver do not listen for lookups.
+var ErrNoResolver = errors.New("no server answers: this needs a server with a full resolver, and a connection in its system account")
 
 // SystemRequests returns the subjects that a [Link] publishes to.
 func SystemRequests() []string { return append(census.Requests(), claimsUpdate) }
@@ -25,7 +25,7 @@ func SystemRequests() []string { return append(census.Requests(), claimsUpdate) 
 func explainRequest(subject string, err error) error {
 	switch {
 	case errors.Is(err, nats.ErrNoResponders):
-		return ErrNobody
+		return ErrNoResolver
 	case sysapi.Denied(err, subject), errors.Is(err, whoami.ErrRefused):
 		return &provision.DeniedError{Subject: subject, Cause: err}
 	}

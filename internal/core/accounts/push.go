@@ -37,7 +37,7 @@ var ErrNotEnforced = errors.New("does not enforce the pushed JWT")
 // readBackoff returns the pauses between reads of an account. Servers acknowledge a JWT before they apply it.
 func readBackoff() *retry.Backoff { return retry.NewBackoff(2*time.Millisecond, 100*time.Millisecond) }
 
-// Push sends a JWT that no directory stores, and waits up to the connect timeout until every server has it. See also [Writer.Converge].
+// Push sends a JWT that no directory stores, and waits up to the connect timeout until every server has it. See also [Writer.PushAndVerify].
 func (l *Link) Push(ctx context.Context, token string) error {
 	claims, err := jwt.DecodeAccountClaims(token)
 	if err != nil {
@@ -49,7 +49,7 @@ func (l *Link) Push(ctx context.Context, token string) error {
 	end := time.Now().Add(l.Pusher.Opts.Timeout)
 	for pause := readBackoff(); ; {
 		v, err := l.Read(ctx, claims.Subject)
-		if errors.Is(err, ErrNobody) && l.Doctor == nil { // a cache applies a JWT before it acknowledges it
+		if errors.Is(err, ErrNoResolver) && l.Doctor == nil { // a cache applies a JWT before it acknowledges it
 			return nil
 		}
 		if l.Doctor == nil && len(v.Stored) < len(l.Servers) { // only its acknowledgement shows that a server is there
@@ -78,7 +78,7 @@ func (l *Link) errNotPushed(v Versions, token string) error {
 		return fmt.Errorf("server %s did not answer", strings.Join(v.Silent, ", "))
 	}
 	var names []string
-	for id, serverJWT := range v.InForce {
+	for id, serverJWT := range v.Enforced {
 		if serverJWT != token {
 			names = append(names, cmp.Or(l.Servers[id], id))
 		}

@@ -18,30 +18,30 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Proof says what the servers enforced when they were read after the pushes.
-type Proof struct {
+// PushResult says what the servers enforced when they were read after the pushes.
+type PushResult struct {
 	Servers []string // names of the servers that enforce every account, sorted
-	// Outdated is set if another copy of the directory has changed an account of the space. The servers then have that copy's claims, with the
+	// Superseded is set if another copy of the directory has changed an account of the space. The servers then have that copy's claims, with the
 	// revocations and key removals of both copies.
-	Outdated    error
+	Superseded  error
 	SystemAhead bool  // another copy or program has changed the system account
 	Lost        error // another broker has stopped answering, another run may undo the push, or server.conf lacks a revocation
 }
 
-// Converge makes all linked servers enforce the space's accounts and the system account. It continues after an account fails.
-func (w *Writer) Converge(ctx context.Context) (Proof, error) {
+// PushAndVerify makes all linked servers enforce the space's accounts and the system account. It continues after an account fails.
+func (w *Writer) PushAndVerify(ctx context.Context) (PushResult, error) {
 	return w.pushAndVerify(ctx, w.Space != "")
 }
 
-// ConvergeSystem is like [Writer.Converge], but only for the system account.
-func (w *Writer) ConvergeSystem(ctx context.Context) (Proof, error) {
+// PushAndVerifySystem is like [Writer.PushAndVerify], but only for the system account.
+func (w *Writer) PushAndVerifySystem(ctx context.Context) (PushResult, error) {
 	return w.pushAndVerify(ctx, false)
 }
 
-// pushRun holds the state of one call of [Writer.Converge].
+// pushRun holds the state of one call of [Writer.PushAndVerify].
 type pushRun struct {
 	*Writer
-	Proof
+	PushResult
 	ctx         context.Context
 	withSpace   bool                // also push the accounts of the space
 	seen        map[string][]string // every JWT that was read, or pushed by any program, by account
@@ -57,14 +57,14 @@ type pendingPush struct {
 	links   []*Link
 }
 
-func (w *Writer) pushAndVerify(ctx context.Context, withSpace bool) (Proof, error) {
+func (w *Writer) pushAndVerify(ctx context.Context, withSpace bool) (PushResult, error) {
 	if len(w.Links) == 0 {
-		return Proof{Lost: w.configErr}, nil
+		return PushResult{Lost: w.configErr}, nil
 	}
 	c := &pushRun{Writer: w, ctx: ctx, withSpace: withSpace, seen: map[string][]string{}, failed: map[string]error{}}
 	err := c.run()
 	if err := cmp.Or(err, cmp.Or(sorted.Values(c.failed)...)); err != nil {
-		return Proof{}, err
+		return PushResult{}, err
 	}
 	for _, name := range c.pushed {
 		if w.Pushed != nil {
@@ -78,11 +78,11 @@ func (w *Writer) pushAndVerify(ctx context.Context, withSpace bool) (Proof, erro
 		}
 	}
 	c.Lost = cmp.Or(c.Lost, w.configErr)
-	return c.Proof, nil
+	return c.PushResult, nil
 }
 
 func (c *pushRun) run() error {
-	if !c.Urgent {
+	if !c.NoWait {
 		if pending, err := c.compare(); err != nil || len(pending) == 0 {
 			return err
 		}
@@ -111,7 +111,7 @@ func (c *pushRun) pushUnderLock(lock *pushLock) error {
 		}
 		if other != nil {
 			c.Lost = other.refusal()
-			if !c.Urgent { // the command's next steps need the accounts; only a revocation continues with the other brokers
+			if !c.NoWait { // the command's next steps need the accounts; only a revocation continues with the other brokers
 				return cmp.Or(c.ctx.Err(), c.Lost)
 			}
 			return c.ctx.Err()
@@ -128,7 +128,7 @@ func (c *pushRun) compareAgain() ([]pendingPush, error) {
 	for _, l := range c.Links {
 		l.Listen(c.ctx)
 	}
-	c.Forget()
+	c.DropReadings()
 	return c.compare()
 }
 
@@ -189,7 +189,7 @@ func explained(a *keydir.Account, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, ErrNobody), errors.Is(err, ErrNotCached), errors.Is(err, ErrUntrusted), errors.Is(err, ErrNotEnforced):
+	case errors.Is(err, ErrNoResolver), errors.Is(err, ErrNotCached), errors.Is(err, ErrUntrusted), errors.Is(err, ErrNotEnforced):
 		// The command knows the remedy.
 		return fmt.Errorf("account %s: %w", a.Name, err)
 	}
@@ -204,7 +204,7 @@ func (c *pushRun) accounts() (all []*keydir.Account, err error) {
 	if err := cmp.Or(err, c.Dir.ReloadSystem()); err != nil {
 		return nil, err
 	}
-	if c.Dir.Guest() && !c.DeniesInSystem() { // the external operator pushes its own system account
+	if c.Dir.Guest() && !c.RevokesInSystem() { // the external operator pushes its own system account
 		return all, nil
 	}
 	return append(all, c.Dir.System()), nil
@@ -218,7 +218,7 @@ func (c *pushRun) compare() (pending []pendingPush, err error) {
 	}
 	asked := map[string]bool{}
 	for _, a := range all {
-		serverJWTs, err := c.Held(c.ctx, a.Public)
+		serverJWTs, err := c.ServerJWTs(c.ctx, a.Public)
 		if err != nil {
 			return nil, explained(a, err)
 		}
@@ -226,8 +226,8 @@ func (c *pushRun) compare() (pending []pendingPush, err error) {
 		asked[a.Public] = true
 	}
 	c.addOtherPushes()
-	if c.withSpace && !c.Detached {
-		if err := c.ignoreLocked(c.Settle(c.ctx)); err != nil {
+	if c.withSpace && !c.PushOnly {
+		if err := c.ignoreLocked(c.ApplyWaiting(c.ctx)); err != nil {
 			return nil, err
 		}
 	}
@@ -269,8 +269,8 @@ func (c *pushRun) addOtherPushes() {
 
 // ignoreLocked lets a revocation continue without writing to the directory, if another command has locked the accounts.
 func (c *pushRun) ignoreLocked(err error) error {
-	if c.Urgent && errors.Is(err, keydir.ErrLocked) {
-		c.Detached = true
+	if c.NoWait && errors.Is(err, keydir.ErrLocked) {
+		c.PushOnly = true
 		return nil
 	}
 	return err
@@ -286,7 +286,7 @@ func (c *pushRun) wantedJWT(a *keydir.Account) (string, error) {
 		return token, err
 	}
 	seen := c.seen[a.Public]
-	if blocked := slice.Filter(seen, keydir.IsShut); len(blocked) > 0 && c.isMigrating {
+	if blocked := slice.Filter(seen, keydir.BlocksConnections); len(blocked) > 0 && c.isMigrating {
 		seen = blocked
 	}
 	return c.Dir.DenyOnly(a, seen, c.revocationSet.Users[a.Public], c.revocationSet.Signers[a.Public], c.Now())
@@ -295,15 +295,15 @@ func (c *pushRun) wantedJWT(a *keydir.Account) (string, error) {
 // mergeAccount merges the servers' changes into the directory's JWT and returns the result, or "" if that JWT must not be pushed.
 func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 	seen := c.seen[a.Public]
-	if superseded := c.Dir.CheckCurrent(a, seen); superseded != nil || c.Detached || c.isMigrating {
-		c.Outdated = cmp.Or(c.Outdated, superseded)
+	if superseded := c.Dir.CheckCurrent(a, seen); superseded != nil || c.PushOnly || c.isMigrating {
+		c.Superseded = cmp.Or(c.Superseded, superseded)
 		return "", nil
 	}
 	if !a.HasNews(seen) && !c.Deleted(a) {
 		return a.JWT, nil
 	}
-	err = c.Update(c.ctx, func(r Record) error {
-		merged, _, err := r.Ensure(DenialSpec(a, keydir.Denial{}, seen, c.Now()))
+	err = c.Update(c.ctx, func(r Locked) error {
+		merged, _, err := r.Ensure(RevocationSpec(a, keydir.RevocationSet{}, seen, c.Now()))
 		if err != nil {
 			return err
 		}
@@ -322,17 +322,17 @@ func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 // mergeSystem is like mergeAccount, but for the system account.
 func (c *pushRun) mergeSystem(a *keydir.Account) (token string, err error) {
 	seen := c.seen[a.Public]
-	if !slices.ContainsFunc(seen, func(serverJWT string) bool { return serverJWT != a.JWT }) && !c.Detached {
+	if !slices.ContainsFunc(seen, func(serverJWT string) bool { return serverJWT != a.JWT }) && !c.PushOnly {
 		return a.JWT, nil
 	}
 	c.SystemAhead = c.Dir.SystemAhead(seen)
-	if c.SystemAhead || c.Detached {
+	if c.SystemAhead || c.PushOnly {
 		return "", nil
 	}
 	if token, err = c.Dir.SystemWith(seen); err != nil || token == a.JWT {
 		return token, err
 	}
-	err = c.Update(c.ctx, func(r Record) error {
+	err = c.Update(c.ctx, func(r Locked) error {
 		if err := r.mergeSystem(seen, nil); err != nil {
 			return err
 		}
@@ -344,7 +344,7 @@ func (c *pushRun) mergeSystem(a *keydir.Account) (token string, err error) {
 	return c.Dir.System().JWT, nil
 }
 
-func (r Record) mergeSystem(serverJWTs []string, more jwt.RevocationList) error {
+func (r Locked) mergeSystem(serverJWTs []string, more jwt.RevocationList) error {
 	merged, err := r.w.Dir.MergeSystem(serverJWTs, more, r.w.Now())
 	r.w.reportMerged(merged)
 	return err

@@ -22,13 +22,13 @@ const lookupQuiet = 250 * time.Millisecond
 
 // Versions are the JWTs of one account on the servers. "" stands for a server that has no JWT of the account.
 type Versions struct {
-	Stored  []string          // from full resolvers, whose answers do not name their server
-	InForce map[string]string // by server id; omits servers that have yet to load the account from their own resolver
-	Silent  []string          // names of the servers that did not answer
+	Stored   []string          // from full resolvers, whose answers do not name their server
+	Enforced map[string]string // by server id; omits servers that have yet to load the account from their own resolver
+	Silent   []string          // names of the servers that did not answer
 }
 
 // All returns the distinct JWTs, sorted.
-func (v Versions) All() []string { return sorted.Set(v.Stored, sorted.Values(v.InForce)) }
+func (v Versions) All() []string { return sorted.Set(v.Stored, sorted.Values(v.Enforced)) }
 
 // Only reports whether every server has answered, and has no JWT but this one.
 func (v Versions) Only(token string) bool {
@@ -48,13 +48,13 @@ func (l *Link) Read(ctx context.Context, account string) (v Versions, err error)
 	}
 	// A cache may have an old JWT of an account that its server has not loaded. No server can load an account that the full resolvers lack.
 	loads := l.noFull || len(v.Stored) < len(l.Servers) && slices.Max(v.Stored) != ""
-	v.InForce, err = l.enforcedJWTs(ctx, account, loads)
+	v.Enforced, err = l.enforcedJWTs(ctx, account, loads)
 	if _, denied := errors.AsType[*provision.DeniedError](err); denied && !l.noFull { // a contract may not allow its doctor this request
 		return Versions{Stored: v.Stored}, nil
 	}
-	v.Silent = l.silent(v.InForce)
+	v.Silent = l.silent(v.Enforced)
 	if !loads {
-		maps.DeleteFunc(v.InForce, func(_, token string) bool { return token == "" })
+		maps.DeleteFunc(v.Enforced, func(_, token string) bool { return token == "" })
 	}
 	return v, err
 }
@@ -66,7 +66,7 @@ func (l *Link) lookUp(ctx context.Context, account string) (serverJWTs []string,
 		return len(serverJWTs) == cmp.Or(l.full, len(l.Servers)), nil
 	})
 	l.full = max(l.full, len(serverJWTs))
-	l.noFull = errors.Is(err, ErrNobody)
+	l.noFull = errors.Is(err, ErrNoResolver)
 	if l.noFull && l.listener != nil {
 		l.listener.Close()
 		l.listener = nil

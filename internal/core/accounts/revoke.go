@@ -12,13 +12,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Deny stores the revocation set that build returns, and keeps it so that [Writer.Converge] pushes it even where it was not stored. Deny calls
+// Revoke stores the revocation set that build returns, and keeps it so that [Writer.PushAndVerify] pushes it even where it was not stored. Deny calls
 // build after it has tried to lock the accounts, because another command may renew a credential until then.
 // The set is not stored for an account that another copy of the directory has changed: a later date would hide how old this copy is.
-func (w *Writer) Deny(ctx context.Context, build func() (keydir.Denial, error)) (err error) {
-	if !w.Detached {
+func (w *Writer) Revoke(ctx context.Context, build func() (keydir.RevocationSet, error)) (err error) {
+	if !w.PushOnly {
 		locked := false
-		err = w.Update(ctx, func(r Record) (err error) {
+		err = w.Update(ctx, func(r Locked) (err error) {
 			locked = true
 			if w.revocationSet, err = build(); err != nil {
 				return err
@@ -28,26 +28,26 @@ func (w *Writer) Deny(ctx context.Context, build func() (keydir.Denial, error)) 
 		if locked || !errors.Is(err, keydir.ErrLocked) {
 			return err
 		}
-		w.Detached = true
+		w.PushOnly = true
 	}
 	if w.revocationSet, err = build(); err != nil {
 		return err
 	}
-	return keydir.Defer(w.Dir, w.Space, w.revocationSet)
+	return keydir.AddWaiting(w.Dir, w.Space, w.revocationSet)
 }
 
-// DeniesInSystem reports whether this run revokes a user of the system account.
-func (w *Writer) DeniesInSystem() bool { return len(w.revocationSet.Users[w.Dir.SystemAccount()]) > 0 }
+// RevokesInSystem reports whether this run revokes a user of the system account.
+func (w *Writer) RevokesInSystem() bool { return len(w.revocationSet.Users[w.Dir.SystemAccount()]) > 0 }
 
-// DenialSpec returns the spec that adds a revocation set to an account, and changes nothing else.
-func DenialSpec(a *keydir.Account, set keydir.Denial, serverJWTs []string, now time.Time) keydir.AccountSpec {
+// RevocationSpec returns the spec that adds a revocation set to an account, and changes nothing else.
+func RevocationSpec(a *keydir.Account, set keydir.RevocationSet, serverJWTs []string, now time.Time) keydir.AccountSpec {
 	return keydir.AccountSpec{Space: a.Space, Account: a.Account, Now: now, Keep: true, Held: serverJWTs, Untrust: set.Signers[a.Public],
 		Claims: func(c *jwt.AccountClaims) { keydir.KeepRevocations(c, set.Users) }}
 }
 
 // revokeDeferred applies a revocation set that has waited for the lock. Its users may have been renewed since, so they are revoked up to now.
 // "*" keeps its date, because credentials minted later must work. Listed users that were renewed later are revoked by key.
-func (r Record) revokeDeferred(set keydir.Denial) error {
+func (r Locked) revokeDeferred(set keydir.RevocationSet) error {
 	if set.Exact {
 		return r.revoke(set)
 	}
@@ -71,7 +71,7 @@ func (r Record) revokeDeferred(set keydir.Denial) error {
 	return r.revoke(set)
 }
 
-func (r Record) revoke(set keydir.Denial) error {
+func (r Locked) revoke(set keydir.RevocationSet) error {
 	w := r.w
 	all, err := w.InOrder()
 	if err != nil {
@@ -85,7 +85,7 @@ func (r Record) revoke(set keydir.Denial) error {
 		if len(set.Users[a.Public])+len(set.Signers[a.Public]) == 0 || w.Dir.CheckCurrent(a, serverJWTs) != nil {
 			continue
 		}
-		if _, _, err := r.Ensure(DenialSpec(a, set, serverJWTs, w.Now())); err != nil {
+		if _, _, err := r.Ensure(RevocationSpec(a, set, serverJWTs, w.Now())); err != nil {
 			return err
 		}
 	}
@@ -98,7 +98,7 @@ func (r Record) revoke(set keydir.Denial) error {
 	return r.writeServerConfig()
 }
 
-// lastRead is like [Writer.Held], but returns only the cached JWTs and asks no server.
+// lastRead is like [Writer.ServerJWTs], but returns only the cached JWTs and asks no server.
 func (w *Writer) lastRead(account string) (serverJWTs []string) {
 	for _, byAccount := range w.known {
 		serverJWTs = sorted.Set(serverJWTs, byAccount[account].All())
@@ -107,7 +107,7 @@ func (w *Writer) lastRead(account string) (serverJWTs []string) {
 }
 
 // stopRenewals records which listed users apply must not renew, and how long each revocation is needed.
-func (r Record) stopRenewals(set keydir.Denial) error {
+func (r Locked) stopRenewals(set keydir.RevocationSet) error {
 	w := r.w
 	listedUsers, err := w.Dir.Roster(w.Space)
 	if err != nil {

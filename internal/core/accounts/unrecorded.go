@@ -20,7 +20,7 @@ func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
 	if err := w.pushRenewal(ctx, rand); err != nil {
 		return err
 	}
-	_, err := w.ConvergeSystem(ctx) // the push may have replaced another program's revocation
+	_, err := w.PushAndVerifySystem(ctx) // the push may have replaced another program's revocation
 	return err
 }
 
@@ -30,13 +30,13 @@ func (w *Writer) pushRenewal(ctx context.Context, rand io.Reader) error {
 	lock.acquire(ctx, w.Wait)
 	lock.subscribe(ctx) // continue even if a frozen run has the lock, or the credentials would expire
 	w.Links[0].Listen(ctx)
-	w.Forget()
-	serverJWTs, err := w.Held(ctx, w.Dir.SystemAccount())
+	w.DropReadings()
+	serverJWTs, err := w.ServerJWTs(ctx, w.Dir.SystemAccount())
 	if err != nil {
 		return err
 	}
 	var next *keydir.Renewal
-	err = w.Update(ctx, func(Record) (err error) {
+	err = w.Update(ctx, func(Locked) (err error) {
 		next, err = w.Dir.DraftRenewal(serverJWTs, w.Now(), rand)
 		return err
 	})
@@ -47,12 +47,12 @@ func (w *Writer) pushRenewal(ctx context.Context, rand io.Reader) error {
 		return err
 	}
 	w.reportMerged(next.Taken)
-	return w.Update(ctx, func(Record) error { return w.Dir.CommitRenewal(next) })
+	return w.Update(ctx, func(Locked) error { return w.Dir.CommitRenewal(next) })
 }
 
 // Push sends a JWT unchanged to the servers of all links. See [Link.Push].
 func (w *Writer) Push(ctx context.Context, token string) error {
-	w.Forget()
+	w.DropReadings()
 	for _, l := range w.Links {
 		if err := l.Push(ctx, token); err != nil {
 			return err
@@ -61,8 +61,8 @@ func (w *Writer) Push(ctx context.Context, token string) error {
 	return nil
 }
 
-// Close makes an account refuse all connections. The directory keeps the account's normal JWT. See [keydir.Dir.Shut].
-func (w *Writer) Close(ctx context.Context, accountJWT string, serverJWTs []string, p keydir.Passage, restoreAccount nkeys.KeyPair) error {
+// Block makes an account refuse all connections. The directory keeps the account's normal JWT. See [keydir.Dir.Shut].
+func (w *Writer) Block(ctx context.Context, accountJWT string, serverJWTs []string, p keydir.Passage, restoreAccount nkeys.KeyPair) error {
 	token, err := w.Dir.Shut(accountJWT, serverJWTs, p, restoreAccount, w.Now())
 	if err != nil {
 		return err
@@ -70,8 +70,8 @@ func (w *Writer) Close(ctx context.Context, accountJWT string, serverJWTs []stri
 	return w.Push(ctx, token)
 }
 
-// Visit pushes a temporary account that imports from a blocked account, and returns its key. See [keydir.Dir.Visitor].
-func (w *Writer) Visit(ctx context.Context, a *keydir.Account, p keydir.Passage, prefix string, until time.Time, rand io.Reader) (nkeys.KeyPair, error) {
+// PushRestoreAccount pushes a temporary account that imports from a blocked account, and returns its key. See [keydir.Dir.Visitor].
+func (w *Writer) PushRestoreAccount(ctx context.Context, a *keydir.Account, p keydir.Passage, prefix string, until time.Time, rand io.Reader) (nkeys.KeyPair, error) {
 	key, token, err := w.Dir.Visitor(a, p, prefix, w.Now(), until, rand)
 	if err != nil {
 		return nil, err

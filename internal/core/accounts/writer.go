@@ -31,30 +31,30 @@ type Writer struct {
 	Timeout time.Duration     // how long the servers may take to enforce a push
 	Pushed  func(name string) // called for each account that the servers accepted; may be nil
 
-	// Urgent is set for a revocation. If the run cannot write to the directory, it changes only the servers' JWTs.
-	Urgent bool
-	// Detached forbids changing the directory's accounts, because another run may be changing them elsewhere.
-	Detached bool
+	// NoWait is set for a revocation. If the run cannot write to the directory, it changes only the servers' JWTs.
+	NoWait bool
+	// PushOnly forbids changing the directory's accounts, because another run may be changing them elsewhere.
+	PushOnly bool
 
-	revocationSet keydir.Denial                 // what this run revokes; the directory may not have stored it
+	revocationSet keydir.RevocationSet          // what this run revokes; the directory may not have stored it
 	known         map[*Link]map[string]Versions // the JWTs that were read since the last push, by account
 	lost          map[*Link]error               // other brokers that have stopped answering
 	configErr     error                         // why server.conf is out of date
 }
 
-// Record edits a directory whose accounts are locked. Only [Writer.Update] creates one, so no edit can rely on a read before the lock.
-type Record struct{ w *Writer }
+// Locked edits a directory whose accounts are locked. Only [Writer.Update] creates one, so no edit can rely on a read before the lock.
+type Locked struct{ w *Writer }
 
 // Update locks the accounts, applies the revocation sets that wait for the lock, and calls edit. edit must not wait for a server or a person.
-func (w *Writer) Update(ctx context.Context, edit func(Record) error) error {
+func (w *Writer) Update(ctx context.Context, edit func(Locked) error) error {
 	unlock, err := keydir.AwaitAccounts(ctx, w.Dir, w.Wait)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	r := Record{w}
+	r := Locked{w}
 	if w.hasDeferred() {
-		if err := keydir.TakeDeferred(w.Dir, w.Space, r.revokeDeferred); err != nil {
+		if err := keydir.TakeWaiting(w.Dir, w.Space, r.revokeDeferred); err != nil {
 			return err
 		}
 	}
@@ -62,15 +62,15 @@ func (w *Writer) Update(ctx context.Context, edit func(Record) error) error {
 }
 
 func (w *Writer) hasDeferred() bool {
-	return w.Space != "" && keydir.HasDeferred(w.Dir, w.Space) && !w.migrating()
+	return w.Space != "" && keydir.HasWaiting(w.Dir, w.Space) && !w.migrating()
 }
 
-// Settle applies the revocation sets that wait for the lock, if there are any.
-func (w *Writer) Settle(ctx context.Context) error {
+// ApplyWaiting applies the revocation sets that wait for the lock, if there are any.
+func (w *Writer) ApplyWaiting(ctx context.Context) error {
 	if !w.hasDeferred() {
 		return nil
 	}
-	return w.Update(ctx, func(Record) error { return nil })
+	return w.Update(ctx, func(Locked) error { return nil })
 }
 
 // migrating reports whether the space is being moved or restored. The servers' JWTs then block all connections; the directory's do not.
@@ -80,17 +80,17 @@ func (w *Writer) migrating() bool {
 }
 
 // Ensure creates an account, or updates it to match a spec. See [keydir.Dir.EnsureAccount].
-func (r Record) Ensure(spec keydir.AccountSpec) (*keydir.Account, keydir.Change, error) {
+func (r Locked) Ensure(spec keydir.AccountSpec) (*keydir.Account, keydir.Change, error) {
 	return r.w.Dir.EnsureAccount(spec)
 }
 
 // EditSystem makes the next revision of the system account. It keeps the revocations and renewals in serverJWTs.
-func (r Record) EditSystem(serverJWTs []string, edit func(*jwt.AccountClaims)) error {
+func (r Locked) EditSystem(serverJWTs []string, edit func(*jwt.AccountClaims)) error {
 	return r.w.Dir.ReviseSystem(serverJWTs, edit, r.w.Now())
 }
 
 // AddSystemKey begins or resumes a rotation of the system account's key. The new JWT supersedes serverJWTs.
-func (r Record) AddSystemKey(serverJWTs []string, o keydir.Options) error {
+func (r Locked) AddSystemKey(serverJWTs []string, o keydir.Options) error {
 	d := r.w.Dir
 	token, err := d.SystemWith(serverJWTs)
 	if err != nil {
@@ -105,25 +105,25 @@ func (r Record) AddSystemKey(serverJWTs []string, o keydir.Options) error {
 }
 
 // DropOldSystemKeys removes every signing key of the system account, except the key that [Record.AddSystemKey] added.
-func (r Record) DropOldSystemKeys() error { return r.w.Dir.DropSystem(r.w.Now()) }
+func (r Locked) DropOldSystemKeys() error { return r.w.Dir.DropSystem(r.w.Now()) }
 
 // ReplaceOperator signs all accounts of the directory with a new key. It keeps the revocations in serverJWTs.
-func (r Record) ReplaceOperator(serverJWTs []string, rand io.Reader) error {
+func (r Locked) ReplaceOperator(serverJWTs []string, rand io.Reader) error {
 	return r.w.Dir.RotateOperatorKeeping(r.w.Now(), rand, serverJWTs)
 }
 
 // Resign signs all accounts of a directory under an external operator with another key of that operator. See [keydir.ReplaceSigner].
-func (r Record) Resign(operator string, key nkeys.KeyPair, serverJWTs []string) error {
+func (r Locked) Resign(operator string, key nkeys.KeyPair, serverJWTs []string) error {
 	return keydir.ReplaceSigner(r.w.Dir, operator, key, serverJWTs, r.w.Now())
 }
 
 // Restore writes the accounts and files of a backup. See [keydir.Dir.Unpack].
-func (r Record) Restore(b *keydir.Bundle, state *keydir.Restoring) error {
+func (r Locked) Restore(b *keydir.Bundle, state *keydir.Restoring) error {
 	return keydir.UnpackJoined(r.w.Dir, r.w.Space, b, state, r.w.Now())
 }
 
-// Supersede returns an account's JWT, dated after serverJWTs, so that it replaces a JWT that blocks all connections.
-func (r Record) Supersede(id string, serverJWTs []string) (string, error) {
+// Unblock returns an account's JWT, dated after serverJWTs, so that it replaces a JWT that blocks all connections.
+func (r Locked) Unblock(id string, serverJWTs []string) (string, error) {
 	a, err := r.w.Dir.Account(r.w.Space, id)
 	if err != nil {
 		return "", err
@@ -132,22 +132,22 @@ func (r Record) Supersede(id string, serverJWTs []string) (string, error) {
 }
 
 // writeServerConfig writes the accounts into server.conf. It skips a copied directory, where only that file names the old location.
-func (r Record) writeServerConfig() error {
+func (r Locked) writeServerConfig() error {
 	d := r.w.Dir
 	if d.CopiedFrom() != "" {
 		return nil
 	}
 	_, _, err := d.WriteServerConfig(d.ConfigOptions())
-	if err != nil && r.w.Urgent { // server.conf needs all spaces, but a damaged space must not stop a revocation
+	if err != nil && r.w.NoWait { // server.conf needs all spaces, but a damaged space must not stop a revocation
 		r.w.configErr = exit.WithHint(fmt.Errorf("the revocation is recorded, but server.conf lacks it: %w", err), "repair that, and run it again")
 		return nil
 	}
 	return err
 }
 
-// Held returns an account's distinct JWTs on the servers of all brokers, sorted. "" stands for a server that has no JWT of the account. The
+// ServerJWTs returns an account's distinct JWTs on the servers of all brokers, sorted. "" stands for a server that has no JWT of the account. The
 // answers are cached until this run's next push.
-func (w *Writer) Held(ctx context.Context, account string) (serverJWTs []string, err error) {
+func (w *Writer) ServerJWTs(ctx context.Context, account string) (serverJWTs []string, err error) {
 	for _, l := range w.Links {
 		v, err := w.read(ctx, l, account)
 		if err != nil {
@@ -172,15 +172,15 @@ func (w *Writer) Unknown(ctx context.Context, account string) (bool, error) {
 func (w *Writer) Deleted(a *keydir.Account) bool {
 	for _, byAccount := range w.known {
 		v := byAccount[a.Public]
-		if len(v.Stored) > 0 && slices.Max(v.Stored) == "" && slices.Contains(sorted.Values(v.InForce), a.JWT) {
+		if len(v.Stored) > 0 && slices.Max(v.Stored) == "" && slices.Contains(sorted.Values(v.Enforced), a.JWT) {
 			return true
 		}
 	}
 	return false
 }
 
-// Forget drops the cached JWTs, so that the next read asks the servers again.
-func (w *Writer) Forget() { w.known = nil }
+// DropReadings drops the cached JWTs, so that the next read asks the servers again.
+func (w *Writer) DropReadings() { w.known = nil }
 
 // read returns an error only for the first broker. If another broker fails, the run continues without that broker.
 func (w *Writer) read(ctx context.Context, l *Link, account string) (Versions, error) {

@@ -134,7 +134,7 @@ type Log struct {
 func Read(folder string) (*Log, error) {
 	log := &Log{}
 	err := log.readFile(filepath.Join(folder, keydir.LogFile))
-	for _, line := range keydir.DeferredLines(folder) {
+	for _, line := range keydir.WaitingLogLines(folder) {
 		log.add(line, 0)
 	}
 	// The other entries keep their order, because the clocks of a team differ.

@@ -33,8 +33,8 @@ type Options struct {
 	MintSystem func(SystemIssuer) (map[string][]byte, error)
 	OnWrite    func(rel string) error // see [Dir.Observe]
 
-	offer    Offer // see [Offer.In]
-	external *Host // see [EnsureGuest]
+	offer    Offer             // see [Offer.In]
+	external *ExternalOperator // see [EnsureUnderOperator]
 }
 
 // Ensure opens the directory at path, and reports whether it had to create it. It creates it if the path is missing, empty or left by a

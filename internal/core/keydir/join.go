@@ -54,7 +54,7 @@ var kinds = []Kind{
 
 	{"secrets.json", Either, nil},
 	{contractsFolder, Either, nil},
-	{DenialsFolder, Either, nil},
+	{WaitingFolder, Either, nil},
 	{"creds", Either, nil},
 	{"plane", Either, nil},
 

@@ -20,8 +20,8 @@ import (
 // revision. So a copy of the directory can tell that the servers have changes that the copy never saw.
 const revisionTag = "cotalctl-rev:"
 
-// ErrStale means that this copy of the directory is superseded: another copy has changed an account on the servers.
-var ErrStale = errors.New("this directory is out of date")
+// ErrSuperseded means that this copy of the directory is superseded: another copy has changed an account on the servers.
+var ErrSuperseded = errors.New("this directory is out of date")
 
 // revisionOf returns the revision tag of an account JWT, or "".
 func revisionOf(token string) string {
@@ -58,7 +58,7 @@ func (s AccountSpec) nextRevision(old *Account, diff []string) string {
 	return fmt.Sprintf("%s%d-%.8s", revisionTag, n+1, digest(fmt.Sprint(old.JWT, s.Now.UnixNano(), diff)))
 }
 
-// CheckCurrent fails with [ErrStale] if a server's JWT has a revision that this directory did not write. It accepts a revision that the directory
+// CheckCurrent fails with [ErrSuperseded] if a server's JWT has a revision that this directory did not write. It accepts a revision that the directory
 // has adopted, or that is older than all revisions that the directory remembers.
 func (d *Dir) CheckCurrent(a *Account, serverJWTs []string) error {
 	own := append(slices.Clone(a.state.Revisions), revisionOf(a.JWT))
@@ -68,7 +68,7 @@ func (d *Dir) CheckCurrent(a *Account, serverJWTs []string) error {
 			continue
 		}
 		if c, err := d.decodeAccount(token); err == nil && c.Subject == a.Public {
-			return exit.Refused(fmt.Errorf("%w: another copy of it has changed account %s on the servers", ErrStale, a.Name),
+			return exit.Refused(fmt.Errorf("%w: another copy of it has changed account %s on the servers", ErrSuperseded, a.Name),
 				"use that copy; if it is lost, run cotalctl provision space "+a.Space+" --adopt with the same --dir and --server")
 		}
 	}

@@ -45,7 +45,7 @@ func TestOnlyAnotherCopyMakesStale(t *testing.T) {
 			edited.Tags = append(slices.Clone(c.tags(old.Claims.Tags, current.Claims.Tags)), "team:payments")
 			edited.Mappings = jwt.Mapping{"orders.new": {{Subject: "orders.created"}}}
 			held := natstest.Must(keydir.SignAccount(edited, operatorKey(t, d), onDay(3)))(t)
-			if err := d.CheckCurrent(current, []string{held}); errors.Is(err, keydir.ErrStale) != c.stale {
+			if err := d.CheckCurrent(current, []string{held}); errors.Is(err, keydir.ErrSuperseded) != c.stale {
 				t.Fatalf("got %v, want stale: %v", err, c.stale)
 			}
 			if c.stale {
@@ -55,8 +55,8 @@ func TestOnlyAnotherCopyMakesStale(t *testing.T) {
 			if got := next.Claims; len(got.Mappings) != 1 || len(got.Tags) != 2 || !got.Tags.Contains("team:payments") {
 				t.Errorf("got the mappings %v and the tags %q, want the other program's and one revision", got.Mappings, got.Tags)
 			}
-			if err := d.CheckCurrent(current, []string{next.JWT}); !errors.Is(err, keydir.ErrStale) {
-				t.Errorf("a copy from before the last change: got %v, want %v", err, keydir.ErrStale)
+			if err := d.CheckCurrent(current, []string{next.JWT}); !errors.Is(err, keydir.ErrSuperseded) {
+				t.Errorf("a copy from before the last change: got %v, want %v", err, keydir.ErrSuperseded)
 			}
 		})
 	}

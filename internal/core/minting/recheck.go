@@ -31,7 +31,7 @@ func (m *run) rechecked(all []*Minted, rec func() error) error {
 	if !reused {
 		return rec()
 	}
-	return space.WriterOf(m.env, m.dir, m.record.Space, m.Timeout).Update(m.env.Context, func(accounts.Record) error {
+	return space.WriterOf(m.env, m.dir, m.record.Space, m.Timeout).Update(m.env.Context, func(accounts.Locked) error {
 		if err := m.noneRevoked(all); err != nil {
 			return err
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 )
 
-// HeldFile is a .creds file in a directory. If it does not parse, Parsed is nil and Err is set.
-type HeldFile struct {
+// CredsFile is a .creds file in a directory. If it does not parse, Parsed is nil and Err is set.
+type CredsFile struct {
 	Name   string // the path to show to the user
 	Parsed *mint.Parsed
 	Err    error
@@ -21,9 +21,9 @@ type HeldFile struct {
 // withoutCreds are large folders of a space directory that never contain credentials.
 var withoutCreds = []string{"jetstream", "resolver", "keys", "issued"}
 
-// HeldFiles reads the .creds files below a directory, sorted by path. A missing directory is not an error.
-func HeldFiles(dir string) ([]HeldFile, error) {
-	var out []HeldFile
+// CredsFiles reads the .creds files below a directory, sorted by path. A missing directory is not an error.
+func CredsFiles(dir string) ([]CredsFile, error) {
+	var out []CredsFile
 	err := filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
 		if err == nil && e.IsDir() && path != dir && slices.Contains(withoutCreds, e.Name()) {
 			return filepath.SkipDir
@@ -35,7 +35,7 @@ func HeldFiles(dir string) ([]HeldFile, error) {
 		if err != nil {
 			return err
 		}
-		f, err := ReadHeld(path, filepath.ToSlash(name))
+		f, err := ReadCredsFile(path, filepath.ToSlash(name))
 		out = append(out, f)
 		return err
 	})
@@ -45,9 +45,9 @@ func HeldFiles(dir string) ([]HeldFile, error) {
 	return out, err
 }
 
-// ReadHeld reads one .creds file. name is the path to show to the user.
-func ReadHeld(path, name string) (HeldFile, error) {
-	f := HeldFile{Name: name}
+// ReadCredsFile reads one .creds file. name is the path to show to the user.
+func ReadCredsFile(path, name string) (CredsFile, error) {
+	f := CredsFile{Name: name}
 	data, err := source.ReadFile(path)
 	if err != nil {
 		return f, err
@@ -56,9 +56,9 @@ func ReadHeld(path, name string) (HeldFile, error) {
 	return f, nil
 }
 
-// LargestHeld returns the size of the largest CONNECT line among the valid .creds files below a directory.
-func LargestHeld(dir string) (int, error) {
-	files, err := HeldFiles(dir)
+// LargestConnect returns the size of the largest CONNECT line among the valid .creds files below a directory.
+func LargestConnect(dir string) (int, error) {
+	files, err := CredsFiles(dir)
 	largest := 0
 	for _, f := range files {
 		if f.Parsed != nil {

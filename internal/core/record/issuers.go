@@ -17,7 +17,7 @@ func Issuers(d *keydir.Dir, name string, now time.Time) (issuer.Expected, error)
 	if err != nil || !rec.Callout {
 		return want, err
 	}
-	from, err := InForce(rec)
+	from, err := ProvisionedContract(rec)
 	if err != nil {
 		return want, err
 	}

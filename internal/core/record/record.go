@@ -94,15 +94,15 @@ func ContractName(r Record) string {
 // ManagedByApply reports whether apply manages the space. If so, space.yaml points to the directory's own copy of the policy.
 func ManagedByApply(r Record) bool { return r.Contract == filepath.ToSlash(keydir.PolicyFile(r.Space)) }
 
-// ErrAway is wrapped by the error for a space that is being moved or restored, or has moved.
-var ErrAway = errors.New("away")
+// ErrMigrating is wrapped by the error for a space that is being moved or restored, or has moved.
+var ErrMigrating = errors.New("away")
 
 // Here fails if the space is being moved or restored, or has moved. Changes made in this directory would not reach its new location.
 func (r Record) Here() error {
 	if r.Away == "" {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("space %s is %w from %s: %s", r.Space, ErrAway, show.Path(r.Dir), r.Away),
+	return exit.Refused(fmt.Errorf("space %s is %w from %s: %s", r.Space, ErrMigrating, show.Path(r.Dir), r.Away),
 		"use the directory that has the space; to finish an interrupted move or restore, run its command again")
 }
 

@@ -88,8 +88,8 @@ func StoredContract(d *keydir.Dir, space string) (*contract.Contract, error) {
 	return ContractOf(AtVersion(rec, version))
 }
 
-// InForce returns the contract that a space was last provisioned with, as [Choice.Contract] names it. It is "" if there is no such space.
-func InForce(rec Record) (string, error) {
+// ProvisionedContract returns the contract that a space was last provisioned with, as [Choice.Contract] names it. It is "" if there is no such space.
+func ProvisionedContract(rec Record) (string, error) {
 	version, err := StoredVersion(rec)
 	switch {
 	case version != "":
@@ -100,7 +100,7 @@ func InForce(rec Record) (string, error) {
 	return rec.Contract, err
 }
 
-// Files returns the files that change when [InForce] does.
+// Files returns the files that change when [ProvisionedContract] does.
 func Files(rec Record) []string {
 	return []string{filepath.Join(rec.Dir, "spaces", rec.Space, "space.yaml"), keydir.ContractsPath(rec.Dir, rec.Space)}
 }

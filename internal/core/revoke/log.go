@@ -16,7 +16,7 @@ import (
 )
 
 // logEntry describes a denial. It does not compare the accounts, which an outdated copy leaves as they are.
-func logEntry(s space.Logger, d keydir.Denial, records []keydir.Issued) changelog.Entry {
+func logEntry(s space.Logger, d keydir.RevocationSet, records []keydir.Issued) changelog.Entry {
 	ended := slice.Filter(records, func(i keydir.Issued) bool {
 		return jwtplan.IsRevoked(d.Users[i.Account], i) || slices.Contains(d.Signers[i.Account], i.Issuer)
 	})

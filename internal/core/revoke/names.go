@@ -49,7 +49,7 @@ func (r *resolver) recordsCalled(name string) ([]keydir.Issued, error) {
 func (r *resolver) whoKnows(name string) string {
 	if g, err := r.Dir.Gap(r.Name); err == nil && g.Open(r.Env.Now()) {
 		return space.DescribeGap(g) + `: revoke the user's file, or "*"; ` + r.whoRevokes(name)
-	} else if errors.Is(r.CheckCurrent(), keydir.ErrStale) {
+	} else if errors.Is(r.CheckCurrent(), keydir.ErrSuperseded) {
 		return "this copy of the directory is outdated: use the current one, or revoke the user's file"
 	}
 	return r.whoRevokes(name)

@@ -18,7 +18,7 @@ func Overprivileged(s *space.Space) (*space.Change, error) {
 		return nil, err
 	}
 	space.WarnChanged(s.Env, s.Recorded, s.Version)
-	denial := keydir.Denial{Users: map[string]jwt.RevocationList{}, Exact: true}
+	denial := keydir.RevocationSet{Users: map[string]jwt.RevocationList{}, Exact: true}
 	for _, o := range all {
 		if denial.Users[o.Account] == nil {
 			denial.Users[o.Account] = jwt.RevocationList{}

@@ -46,7 +46,7 @@ type Revocation struct {
 
 // Users is Revoke for many users, with one push of each account. If stop is true, it skips all users after the first failure.
 func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space.Change, error) {
-	names, err := s.Chosen(account)
+	names, err := s.ChosenAccounts(account)
 	if err != nil {
 		return nil, err
 	}
@@ -68,9 +68,9 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 		}
 		return err
 	}
-	denial := func() (keydir.Denial, error) {
+	denial := func() (keydir.RevocationSet, error) {
 		if err := resolve(); err != nil { // apply may have given a name another key since the plan
-			return keydir.Denial{}, err
+			return keydir.RevocationSet{}, err
 		}
 		return revocationsOf(s, t, records, names, account == "")
 	}
@@ -119,12 +119,12 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	done := "the recorded credentials of " + r.User + " are revoked"
 	switch {
-	case r.User == jwt.All && everywhere && s.Servers.Proof.Outdated == nil && !s.Writer().Detached:
-		return s.EndGap(false)
+	case r.User == jwt.All && everywhere && s.Servers.Result.Superseded == nil && !s.Writer().PushOnly:
+		return s.EndUnrecordedPeriod(false)
 	case !r.target.named:
 		return nil
-	case s.Servers.Proof.Outdated != nil:
-		return exit.Refused(fmt.Errorf("%s, but %w, and the user may have newer ones", done, keydir.ErrStale),
+	case s.Servers.Result.Superseded != nil:
+		return exit.Refused(fmt.Errorf("%s, but %w, and the user may have newer ones", done, keydir.ErrSuperseded),
 			"run it again from the copy that last changed the space, or revoke the user's file")
 	}
 	return space.CheckGap(s.Dir, s.Name, s.Env.Now(), done)
@@ -185,11 +185,11 @@ func noteOthers(s *space.Space, t revokeTarget, records []keydir.Issued) error {
 // SigningKey removes a signing key that another program or an attacker added, which invalidates all users that it signed. An empty account
 // means all accounts.
 func SigningKey(s *space.Space, key, account string) (*space.Change, error) {
-	names, err := s.Chosen(account)
+	names, err := s.ChosenAccounts(account)
 	if err != nil {
 		return nil, err
 	}
-	denial := keydir.Denial{Signers: map[string][]string{}}
+	denial := keydir.RevocationSet{Signers: map[string][]string{}}
 	for _, name := range names {
 		a, err := s.Account(name)
 		if err != nil {
@@ -211,7 +211,7 @@ func SigningKey(s *space.Space, key, account string) (*space.Change, error) {
 // Credentials revokes credentials at once, and fails unless every server has the revocation.
 func Credentials(s *space.Space, records []keydir.Issued) error {
 	t := revokeTarget{users: minted.Keys(records), given: records}
-	set := func() (keydir.Denial, error) { return revocationsOf(s, t, nil, s.Topology.Accounts, false) }
+	set := func() (keydir.RevocationSet, error) { return revocationsOf(s, t, nil, s.Topology.Accounts, false) }
 	planned, err := set()
 	if err == nil {
 		_, err = planOf(s, planned) // it refuses an account that would be too large
@@ -222,8 +222,8 @@ func Credentials(s *space.Space, records []keydir.Issued) error {
 	if err := storeAndPush(s, set, &records); err != nil {
 		return err
 	}
-	if err := s.Unproven(); err != nil {
-		return fmt.Errorf("only these servers refuse the credentials so far: %s; %w", strings.Join(s.Servers.Told(), ", "), err)
+	if err := s.MissedServers(); err != nil {
+		return fmt.Errorf("only these servers refuse the credentials so far: %s; %w", strings.Join(s.Servers.Reached(), ", "), err)
 	}
 	return nil
 }

@@ -14,13 +14,13 @@ import (
 
 // revocationsOf returns the revocations that the target needs in the named accounts, and in the system account. There "*" revokes each known user
 // by key, and only if everywhere is set, because a wildcard would also revoke the directory's own credentials.
-func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, names []string, everywhere bool) (keydir.Denial, error) {
-	d := keydir.Denial{Users: map[string]jwt.RevocationList{}, Keys: t.users, Given: t.given}
+func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, names []string, everywhere bool) (keydir.RevocationSet, error) {
+	d := keydir.RevocationSet{Users: map[string]jwt.RevocationList{}, Keys: t.users, Given: t.given}
 	gap, err := s.Dir.Gap(s.Name)
 	if err == nil {
 		err = s.CheckCurrent()
 	}
-	stale := errors.Is(err, keydir.ErrStale)
+	stale := errors.Is(err, keydir.ErrSuperseded)
 	if err != nil && !stale {
 		return d, err
 	}

@@ -46,7 +46,7 @@ func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change
 		return nil, nil, err
 	}
 	s.Attach()
-	change := &space.Change{Plan: space.NewPlan(""), Told: func() []string { return nil }, Apply: func() error { return nil }}
+	change := &space.Change{Plan: space.NewPlan(""), Reached: func() []string { return nil }, Apply: func() error { return nil }}
 	switch {
 	case rootFile == "" && d.RootOffline():
 		err = exit.Refused(errors.New("the root key is offline, and a rotation replaces it too"), "name a file for the new one with --take-root FILE")
@@ -87,7 +87,7 @@ func planRoot(s *space.Space, change *space.Change, file string) error {
 		defer root.Wipe()
 		seed, _ := root.Seed() // a new pair has one
 		return target.InTurn(func() error { return effect.Before(s.Env.Context) }, func() error { return files.Create(file, seed) }, rotate,
-			func() error { return s.Update(func(accounts.Record) error { return s.Dir.SetRoot(root, s.Env.Now()) }) }, s.WriteConfig)
+			func() error { return s.Update(func(accounts.Locked) error { return s.Dir.SetRoot(root, s.Env.Now()) }) }, s.WriteConfig)
 	}
 	return nil
 }
@@ -141,8 +141,8 @@ func planOperator(s *space.Space) (*space.Change, error) {
 		}
 		actions = append(actions, provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Update, Diff: diff})
 	}
-	return &space.Change{Plan: space.NewPlan("", actions...), Told: func() []string { return nil }, Apply: func() error {
-		if err := s.Update(func(r accounts.Record) error { return r.ReplaceOperator(held, s.Env.Rand) }); err != nil {
+	return &space.Change{Plan: space.NewPlan("", actions...), Reached: func() []string { return nil }, Apply: func() error {
+		if err := s.Update(func(r accounts.Locked) error { return r.ReplaceOperator(held, s.Env.Rand) }); err != nil {
 			return err
 		}
 		return s.WriteConfig()

@@ -68,7 +68,7 @@ func askServers(s *space.Space, keys []string) (tokens []string, err error) {
 		return nil, err
 	}
 	for _, key := range keys {
-		held, err := s.Servers.Held(key)
+		held, err := s.Servers.JWTsOf(key)
 		if err != nil {
 			return nil, err
 		}

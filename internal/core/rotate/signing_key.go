@@ -60,10 +60,10 @@ func (o *rotation) refresh(dropOld bool) error {
 
 // newRotation reads the progress of the key rotation in one account, or in all if account is "", and inspects those accounts.
 func newRotation(s *space.Space, account string, dropOld bool) (*rotation, error) {
-	if err := s.Unproven(); err != nil {
+	if err := s.MissedServers(); err != nil {
 		return nil, err
 	}
-	names, err := s.Chosen(account)
+	names, err := s.ChosenAccounts(account)
 	if err != nil {
 		return nil, err
 	}

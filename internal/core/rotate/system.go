@@ -24,7 +24,7 @@ func System(s *space.Space) (*space.Change, error) {
 	if err := space.RefuseGuest(s.Dir, "replace the keys of its system account", space.ReplaceSystem(s.Dir)); err != nil {
 		return nil, err
 	}
-	if err := s.Unproven(); err != nil {
+	if err := s.MissedServers(); err != nil {
 		return nil, err
 	}
 	if err := record.RequireRole(s.Contract, contract.RolePushClaims); err != nil {
@@ -32,7 +32,7 @@ func System(s *space.Space) (*space.Change, error) {
 	}
 	all, _ := s.Dir.Accounts() // a damaged account must not block the replacement of a leaked key
 	for _, a := range all {
-		held, err := s.Servers.Held(a.Public)
+		held, err := s.Servers.JWTsOf(a.Public)
 		if err = cmp.Or(err, s.Dir.CheckCurrent(a, held)); err != nil { // a stale copy would lock out the current one
 			return nil, err
 		}
@@ -126,11 +126,11 @@ func systemPlan(s *space.Space, old []string, next map[string]credential.Order) 
 // replaceSystemKey replaces the system key so that the credential for pushing accounts always works. The servers trust both keys before the
 // files are replaced, and the new credential is tested before the old key is removed.
 func replaceSystemKey(s *space.Space, mintAll space.SystemMinter) error {
-	held, err := s.Servers.Held(s.Dir.SystemAccount())
+	held, err := s.Servers.JWTsOf(s.Dir.SystemAccount())
 	if err != nil {
 		return err
 	}
-	err = changeSystem(s, func(r accounts.Record) error {
+	err = changeSystem(s, func(r accounts.Locked) error {
 		return r.AddSystemKey(held, keydir.Options{Now: s.Env.Now(), Rand: s.Env.Rand, MintSystem: mintAll})
 	})
 	if err != nil {
@@ -146,7 +146,7 @@ func replaceSystemKey(s *space.Space, mintAll space.SystemMinter) error {
 	if err := s.Dir.AdoptSystem(); err != nil {
 		return err
 	}
-	if err := changeSystem(s, accounts.Record.DropOldSystemKeys); err != nil {
+	if err := changeSystem(s, accounts.Locked.DropOldSystemKeys); err != nil {
 		return err
 	}
 	if old != nil {
@@ -159,12 +159,12 @@ func replaceSystemKey(s *space.Space, mintAll space.SystemMinter) error {
 }
 
 // changeSystem returns once every server has a change of the system account.
-func changeSystem(s *space.Space, edit func(accounts.Record) error) error {
-	if err := target.InTurn(func() error { return s.Update(edit) }, s.WriteConfig, s.Servers.Converge); err != nil {
+func changeSystem(s *space.Space, edit func(accounts.Locked) error) error {
+	if err := target.InTurn(func() error { return s.Update(edit) }, s.WriteConfig, s.Servers.PushAndVerify); err != nil {
 		return err
 	}
-	if s.Servers.Proof.SystemAhead {
+	if s.Servers.Result.SystemAhead {
 		return exit.Refused(errors.New("another copy of the directory has changed the system account meanwhile"), hintAgain)
 	}
-	return s.Unproven()
+	return s.MissedServers()
 }

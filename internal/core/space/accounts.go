@@ -37,9 +37,9 @@ type AccountUpdate struct {
 
 // accountParts is what the contract and the record put into one account.
 type accountParts struct {
-	logins   Logins
-	passages []jwtplan.Passage // those that it exports or imports
-	Scoped   []keydir.ScopedKey
+	logins        Logins
+	exportImports []jwtplan.Passage // those that it exports or imports
+	Scoped        []keydir.ScopedKey
 }
 
 // PartsOf deals out profiles, exports and scoped keys to all accounts at once, and returns those of one.
@@ -63,7 +63,7 @@ func (u *AccountUpdate) PartsOf(account string) *accountParts {
 	passages, err := jwtplan.Passages(u.Contract, u.Topology, u.Name)
 	u.shareErr = errors.Join(u.shareErr, err)
 	for _, x := range passages {
-		of(x.From).passages, of(x.To).passages = append(of(x.From).passages, x), append(of(x.To).passages, x)
+		of(x.From).exportImports, of(x.To).exportImports = append(of(x.From).exportImports, x), append(of(x.To).exportImports, x)
 	}
 	for _, k := range u.Info.Scoped {
 		of(k.Account).Scoped = append(of(k.Account).Scoped, k)
@@ -79,21 +79,21 @@ func (s *Space) planAccounts(edit AccountEdit) (*AccountUpdate, error) {
 
 // AccountState compares one account in the directory with the broker's copy.
 type AccountState struct {
-	Name    string
-	Spec    keydir.AccountSpec
-	Change  keydir.Change
-	Diff    []string
-	Kept    []string // plan lines for the claims that other programs added
-	Had     *keydir.Account
-	fresh   bool // no server knows the account yet
-	deleted bool // see [accounts.Writer.Deleted]
-	Stale   bool // some server has a different JWT than the directory, or none
+	Name      string
+	Spec      keydir.AccountSpec
+	Change    keydir.Change
+	Diff      []string
+	Kept      []string // plan lines for the claims that other programs added
+	Stored    *keydir.Account
+	fresh     bool // no server knows the account yet
+	deleted   bool // see [accounts.Writer.Deleted]
+	NotPushed bool // some server has a different JWT than the directory, or none
 }
 
 func (s *Space) AccountActions(acc *AccountState) []provision.Action {
 	name := s.AccountLabel(acc.Name)
 	action := provision.Action{Kind: provision.KindAccount, Name: name, Account: acc.Name, Action: string(acc.Change), Diff: acc.Diff}
-	if acc.Change == keydir.None && acc.Stale {
+	if acc.Change == keydir.None && acc.NotPushed {
 		action.Action, action.Diff = provision.Update, acc.behind()
 	}
 	if action.Action != provision.None {
@@ -115,7 +115,7 @@ func (acc *AccountState) behind() []string {
 			out = append(out, "broker: missing on a server → the directory's JWT")
 			continue
 		}
-		diff, err := acc.Had.DiffAccount(token)
+		diff, err := acc.Stored.DiffAccount(token)
 		if err != nil || len(diff) == 0 {
 			diff = []string{"broker: another JWT → the directory's"}
 		}
@@ -127,7 +127,7 @@ func (acc *AccountState) behind() []string {
 
 // outdated reports whether a server lacks the account's current signing key, and so rejects all new credentials.
 func (acc *AccountState) outdated() bool {
-	return acc.Had != nil && slices.ContainsFunc(acc.Spec.Held, func(token string) bool { return token != "" && !keydir.SignedBy(token, acc.Had.Signing) })
+	return acc.Stored != nil && slices.ContainsFunc(acc.Spec.Held, func(token string) bool { return token != "" && !keydir.SignedBy(token, acc.Stored.Signing) })
 }
 
 // StorelessAccounts returns the accounts that need not be asked for their stores: new ones, or all if nothing has or needs JetStream.
@@ -191,10 +191,10 @@ func (u *AccountUpdate) InspectCallout() error {
 	} else if err != nil {
 		return err
 	}
-	acc := AccountState{Name: keydir.CalloutAccount, Spec: accounts.DenialSpec(a, keydir.Denial{}, nil, u.Env.Now())}
+	acc := AccountState{Name: keydir.CalloutAccount, Spec: accounts.RevocationSpec(a, keydir.RevocationSet{}, nil, u.Env.Now())}
 	acc.Spec.Adopt = u.Edit.Adopt
 	err = u.Inspect(&acc)
-	if acc.Stale {
+	if acc.NotPushed {
 		u.Accounts = append(u.Accounts, acc)
 	}
 	return err
@@ -221,7 +221,7 @@ func (u *AccountUpdate) Inspect(acc *AccountState) error {
 	case plan.Change == keydir.Create:
 		return u.checkNeverCreated(acc.Name)
 	case plan.Adopt: // the servers already have the right JWT
-		acc.Stale = len(acc.Spec.Held) > 1
+		acc.NotPushed = len(acc.Spec.Held) > 1
 	}
 	for _, path := range plan.Kept {
 		acc.Kept = append(acc.Kept, "kept: "+path)
@@ -232,10 +232,10 @@ func (u *AccountUpdate) Inspect(acc *AccountState) error {
 // lookUp fetches the JWTs that the servers have for an account.
 func (s *Space) lookUp(acc *AccountState, held *keydir.Account) error {
 	var err error
-	if acc.Spec.Held, err = s.Servers.Held(held.Public); err != nil {
+	if acc.Spec.Held, err = s.Servers.JWTsOf(held.Public); err != nil {
 		return err
 	}
-	acc.Had, acc.Stale = held, !slices.Equal(acc.Spec.Held, []string{held.JWT})
+	acc.Stored, acc.NotPushed = held, !slices.Equal(acc.Spec.Held, []string{held.JWT})
 	acc.deleted = s.Writer().Deleted(held)
 	acc.fresh, err = s.Writer().Unknown(s.Env.Context, held.Public)
 	return err
@@ -255,7 +255,7 @@ func (u *AccountUpdate) checkNeverCreated(account string) error {
 type AccountEdit struct {
 	Rotations map[string]*keydir.Rotation // keyed by account
 	DropOld   bool
-	Outdated  []keydir.Issued // credentials that apply revokes
+	Revoked   []keydir.Issued // credentials that apply revokes
 	Added     []string        // accounts that a policy adds to its space
 	Dropped   []string        // scoped signing keys to remove
 	Keep      bool            // change no grant, limit or export: the contract's file may not be what was last provisioned
@@ -285,7 +285,7 @@ func (u *AccountUpdate) AccountSpec(name string) keydir.AccountSpec {
 			case len(u.Edit.Rotations) > 0:
 				u.shareErr = errors.Join(u.shareErr, u.renewImports(name, claims))
 			}
-			for _, i := range u.Edit.Outdated {
+			for _, i := range u.Edit.Revoked {
 				if i.Account == claims.Subject {
 					claims.RevokeAt(i.User, time.Unix(i.IssuedAt, 0))
 				}
@@ -295,7 +295,7 @@ func (u *AccountUpdate) AccountSpec(name string) keydir.AccountSpec {
 
 // Ensure writes the JWT of each account that differs from its spec.
 func (u *AccountUpdate) Ensure(specs ...keydir.AccountSpec) error {
-	return u.Update(func(r accounts.Record) error {
+	return u.Update(func(r accounts.Locked) error {
 		for _, spec := range specs {
 			if _, _, err := r.Ensure(spec); err != nil || u.shareErr != nil {
 				return errors.Join(err, u.shareErr)
@@ -316,8 +316,8 @@ func (u *AccountUpdate) Revise() error {
 	return u.Ensure(spec)
 }
 
-// Chosen returns the accounts that a command acts on: the named account, or all for "".
-func (s *Space) Chosen(account string) ([]string, error) {
+// ChosenAccounts returns the accounts that a command acts on: the named account, or all for "".
+func (s *Space) ChosenAccounts(account string) ([]string, error) {
 	declared := s.Topology.Accounts // the check may replace them with the directory's
 	if err := s.checkAccountsDeclared(); err != nil {
 		return nil, err

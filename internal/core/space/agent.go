@@ -31,15 +31,15 @@ func (s *Space) acceptAgent() error {
 	return err
 }
 
-// DrawScoped returns a new scoped signing key, which is wiped when the space is closed.
-func (s *Space) DrawScoped(name string) (nkeys.KeyPair, string, error) {
+// NewScopedKey returns a new scoped signing key, which is wiped when the space is closed.
+func (s *Space) NewScopedKey(name string) (nkeys.KeyPair, string, error) {
 	a, err := s.Agent()
 	if err != nil {
 		return nil, "", err
 	}
 	key, public, err := a.Draw(keydir.ForSigning, "the new signing key of "+name+" in space "+s.Name, s.Env.Rand)
 	if err == nil {
-		s.drawn = append(s.drawn, key)
+		s.newKeys = append(s.newKeys, key)
 	}
 	return key, public, err
 }

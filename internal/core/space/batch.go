@@ -16,11 +16,11 @@ import (
 // concurrently.
 type Batch struct {
 	env     Env
-	fitness *Memo[[3]any, *Fitness] // keyed by contract, topology and whether health was asked for
+	fitness *memo[[3]any, *Fitness] // keyed by contract, topology and whether health was asked for
 
-	greeted *Memo[string, greeting.Info] // by address
+	greeted *memo[string, greeting.Info] // by address
 
-	Editing sync.Mutex // unlike the directory's lock, this one has no timeout
+	editing sync.Mutex // unlike the directory's lock, this one has no timeout
 
 	// If no server runs, the batch starts an embedded one and keeps the directory locked while it runs.
 	broker *embedded.Server
@@ -38,13 +38,13 @@ func NewBatch(env *Env) *Batch {
 
 // Forget drops the cached contracts and doctor results. No command of the batch may be running.
 func (b *Batch) Forget() {
-	b.env.cache, b.fitness = &cache{}, &Memo[[3]any, *Fitness]{}
-	b.greeted = &Memo[string, greeting.Info]{}
+	b.env.cache, b.fitness = &cache{}, &memo[[3]any, *Fitness]{}
+	b.greeted = &memo[string, greeting.Info]{}
 }
 
 // Rest stops the embedded broker and unlocks the directory. No command of the batch may be running. The batch stays usable.
 func (b *Batch) Rest() {
-	if !b.Holds() {
+	if !b.holds() {
 		return
 	}
 	if err := b.broker.Shutdown(); err != nil {
@@ -54,7 +54,7 @@ func (b *Batch) Rest() {
 	b.broker, b.dir, b.unlock = nil, nil, nil
 }
 
-func (b *Batch) Holds() bool { return b != nil && b.broker != nil }
+func (b *Batch) holds() bool { return b != nil && b.broker != nil }
 
 // keep moves the embedded broker that s started, and the directory's lock, from s to the batch.
 func (b *Batch) keep(s *Space) {
@@ -65,14 +65,14 @@ func (b *Batch) keep(s *Space) {
 
 func (b *Batch) ForSpace() *Env {
 	env := b.env
-	env.judge, env.keys = &credential.Judge{}, map[string]SigningKey{}
+	env.judge, env.keys = &credential.Judge{}, map[string]signingKey{}
 	return &env
 }
 
 // Edit calls do with the space that open returns, while the directory is locked.
 func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) error {
-	b.Editing.Lock()
-	defer b.Editing.Unlock()
+	b.editing.Lock()
+	defer b.editing.Unlock()
 	env := b.ForSpace()
 	env.keys = nil // do may replace the keys, so do not cache them
 	s, err := open(env)
@@ -85,8 +85,8 @@ func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) err
 
 // Holders opens a space without keeping the lock. Only [Space.ProvisionHolder] may be called on it. The caller closes it.
 func (b *Batch) Holders(req Request) (*Space, error) {
-	b.Editing.Lock()
-	defer b.Editing.Unlock()
+	b.editing.Lock()
+	defer b.editing.Unlock()
 	s, err := Open(b.ForSpace(), req, ToEdit)
 	if err != nil {
 		return nil, err

@@ -32,7 +32,7 @@ func (c *Cache) Env(env *Env) *Env {
 	own := *env
 	own.judge = &c.judge
 	own.cache = c.current.Load()
-	if own.cache == nil || own.cache.Contracts.Size.Load() > mostContracts || own.cache.Templates.Size.Load() > mostTemplates {
+	if own.cache == nil || own.cache.contracts.size.Load() > mostContracts || own.cache.templates.size.Load() > mostTemplates {
 		own.cache = &cache{}
 		c.current.Store(own.cache)
 	}
@@ -41,8 +41,8 @@ func (c *Cache) Env(env *Env) *Env {
 
 // cache is the content of a [Cache] or a [Batch]. Each key contains all that its value was made from.
 type cache struct {
-	Contracts Memo[[4]string, loaded]
-	Templates Memo[TemplateKey, *compile.Template]
+	contracts memo[[4]string, loaded]
+	templates memo[templateKey, *compile.Template]
 }
 
 type loaded struct {
@@ -59,7 +59,7 @@ func (e *Env) load(f record.Choice, rec record.Record) (*contract.Contract, *con
 		return f.Load(rec)
 	}
 	digest := record.Digest(f, rec)
-	l, err := e.cache.Contracts.Get([4]string{fmt.Sprint(f), rec.Name, rec.Topology, digest}, func() (l loaded, err error) {
+	l, err := e.cache.contracts.get([4]string{fmt.Sprint(f), rec.Name, rec.Topology, digest}, func() (l loaded, err error) {
 		l.contract, l.topology, err = f.Load(rec)
 		if err == nil && record.Digest(f, rec) != digest {
 			err = errChanged
@@ -72,7 +72,7 @@ func (e *Env) load(f record.Choice, rec record.Record) (*contract.Contract, *con
 	return l.contract, l.topology, nil
 }
 
-type TemplateKey struct {
+type templateKey struct {
 	profile *contract.Profile
 	rest    string
 }
@@ -86,22 +86,22 @@ func Template(e *Env, s record.Loaded, p *contract.Profile, k keydir.ScopedKey) 
 	if e.cache == nil {
 		return build()
 	}
-	return e.cache.Templates.Get(TemplateKey{p, fmt.Sprintf("%q %q %#v", s.Topology.Name, k.Account, fixed.Values)}, build)
+	return e.cache.templates.get(templateKey{p, fmt.Sprintf("%q %q %#v", s.Topology.Name, k.Account, fixed.Values)}, build)
 }
 
-// Memo caches the first result for each key. A nil memo caches nothing.
-type Memo[K comparable, V any] struct {
+// memo caches the first result for each key. A nil memo caches nothing.
+type memo[K comparable, V any] struct {
 	results sync.Map
-	Size    atomic.Int64
+	size    atomic.Int64
 }
 
-func (m *Memo[K, V]) Get(key K, compute func() (V, error)) (V, error) {
+func (m *memo[K, V]) get(key K, compute func() (V, error)) (V, error) {
 	if m == nil {
 		return compute()
 	}
 	result, known := m.results.LoadOrStore(key, sync.OnceValues(compute))
 	if !known {
-		m.Size.Add(1)
+		m.size.Add(1)
 	}
 	return result.(func() (V, error))()
 }

@@ -14,8 +14,8 @@ import (
 type Change struct {
 	Plan  *provision.Plan
 	Apply func() error
-	// Told returns the servers that received the applied change. It is empty if only the directory and its own stores changed.
-	Told func() []string
+	// Reached returns the servers that received the applied change. It is empty if only the directory and its own stores changed.
+	Reached func() []string
 	// Missed returns why a server may lack the applied change. It may be nil.
 	Missed func() error
 	// Lagging returns why an issuer or a consumer does not follow what is in force. It may be nil.
@@ -82,7 +82,7 @@ func (s *Space) NewChange(plan *provision.Plan, apply func() error) *Change {
 
 // BareChange returns a Change that also records the named servers after it is applied.
 func (s *Space) BareChange(plan *provision.Plan, apply func() error) *Change {
-	return &Change{Plan: plan, Told: s.Servers.Told, Apply: func() error {
+	return &Change{Plan: plan, Reached: s.Servers.Reached, Apply: func() error {
 		if err := apply(); err != nil || s.unlocked {
 			return err
 		}
@@ -93,7 +93,7 @@ func (s *Space) BareChange(plan *provision.Plan, apply func() error) *Change {
 // AccountChange is newChange for a command that goes on although a server may miss the change, and says so at its end.
 func (s *Space) AccountChange(plan *provision.Plan, apply func() error) *Change {
 	change := s.NewChange(plan, apply)
-	change.Missed = s.Unproven
+	change.Missed = s.MissedServers
 	return change
 }
 
@@ -103,7 +103,7 @@ func (s *Space) change(plan *provision.Plan, err error) (*Change, error) {
 		return nil, err
 	}
 	return s.NewChange(plan, func() error {
-		if err := s.Begin(plan); err != nil {
+		if err := s.LogFitness(plan); err != nil {
 			return err
 		}
 		return s.applyPlan(plan)

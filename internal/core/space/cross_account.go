@@ -13,7 +13,7 @@ import (
 // share adds an account's exports and imports from the contract's cross-account rows. Exports are private, so an import needs the
 // exporter's activation token. An import from an account that does not exist yet is left for the next pass.
 func (u *AccountUpdate) share(account string, claims *jwt.AccountClaims) error {
-	for _, x := range u.PartsOf(account).passages {
+	for _, x := range u.PartsOf(account).exportImports {
 		if account == x.From {
 			addExport(claims, x)
 		}

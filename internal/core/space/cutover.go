@@ -128,7 +128,7 @@ func (s *Space) Enforced(account string) (*Enforced, error) {
 		e.Silent = sorted.Set(e.Silent, slice.Map(l.Census.Absent(), func(a census.Absentee) string { return a.Name }))
 	}
 	e.Expected = len(e.Names) + len(e.Silent)
-	for url := range strings.SplitSeq(connect.Redacted(v.Url), ",") {
+	for url := range strings.SplitSeq(connect.Redacted(v.url), ",") {
 		if v.Set != nil && !v.Set.Greets(servermemory.Address(url)) {
 			e.Silent = append(e.Silent, url)
 		}

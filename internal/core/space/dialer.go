@@ -28,41 +28,41 @@ import (
 
 // Dialer connects to a space's broker with the tool's own credentials.
 type Dialer struct {
-	Env      *Env
-	Dir      *keydir.Dir
-	Contract *contract.Contract
-	Topology *contract.Topology
-	Space    string
-	Url      string
-	Opts     []nats.Option
-	Timeout  time.Duration
-	renews   *Renewal          // of a command that has opened a space, and may have the directory's lock; else nil
-	fitIDs   []string          // servers that passed the doctor; nil if the doctor did not run
-	reached  map[string]string // names of the servers connected to so far, by id
+	Env       *Env
+	Dir       *keydir.Dir
+	contract  *contract.Contract
+	topology  *contract.Topology
+	space     string
+	url       string
+	opts      []nats.Option
+	Timeout   time.Duration
+	renews    *renewal          // of a command that has opened a space, and may have the directory's lock; else nil
+	fitIDs    []string          // servers that passed the doctor; nil if the doctor did not run
+	connected map[string]string // names of the servers connected to so far, by id
 }
 
 // NewDialer returns a dialer for the servers that req names. For a connection to the system account alone, s needs only its directory.
 func NewDialer(env *Env, s record.Loaded, req Request) *Dialer {
-	return &Dialer{Env: env, Dir: s.Dir, Contract: s.Contract, Topology: s.Topology, Space: s.Name, Url: req.Server, Opts: req.Options,
+	return &Dialer{Env: env, Dir: s.Dir, contract: s.Contract, topology: s.Topology, space: s.Name, url: req.Server, opts: req.Options,
 		Timeout: req.Timeout}
 }
 
 // at returns a dialer for another URL, which the doctor need not have examined.
 func (d *Dialer) at(url string) *Dialer {
 	other := *d
-	other.Url = url
+	other.url = url
 	other.fitIDs = nil
-	other.reached = nil
+	other.connected = nil
 	return &other
 }
 
 // Connect mints a one-time credential of a profile and connects with it.
 func (d *Dialer) Connect(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
-	p, err := record.FindProfile(d.Contract, profile)
+	p, err := record.FindProfile(d.contract, profile)
 	if err != nil {
 		return nil, err
 	}
-	cred, _, err := d.Env.IssueIn(d.Dir, d.Space, account, credential.Order{Contract: d.Contract, Topology: d.Topology, Profile: p, Input: in})
+	cred, _, err := d.Env.IssueIn(d.Dir, d.space, account, credential.Order{Contract: d.contract, Topology: d.topology, Profile: p, Input: in})
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ var observer = contract.Profile{Name: "cotalctl-plan", Trust: contract.TrustSing
 
 // observe implements [provision.Space.Observe].
 func (d *Dialer) observe(ctx context.Context, account string, requests ...string) (*provision.Conn, error) {
-	key, err := d.Env.signingKey(d.Dir, d.Space, keydir.AccountID(d.Topology.Accounts, account))
+	key, err := d.Env.signingKey(d.Dir, d.space, keydir.AccountID(d.topology.Accounts, account))
 	if err != nil {
 		return nil, err
 	}
@@ -108,11 +108,11 @@ func (d *Dialer) login(ctx context.Context, cred *mint.Credential) (*provision.C
 	if err != nil {
 		return nil, err
 	}
-	conn, err := provision.Dial(ctx, d.Url, append(opts, d.Options()...)...)
+	conn, err := provision.Dial(ctx, d.url, append(opts, d.Options()...)...)
 	if err != nil {
 		return nil, d.Unreachable(err, cred.ConnectBytes(ClientName))
 	}
-	if err := errors.Join(d.checkExamined(conn.NATS()), connect.CheckVersion(conn.NATS().ConnectedServerVersion(), d.Contract.Broker.Floor)); err != nil {
+	if err := errors.Join(d.checkExamined(conn.NATS()), connect.CheckVersion(conn.NATS().ConnectedServerVersion(), d.contract.Broker.Floor)); err != nil {
 		conn.Close()
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (d *Dialer) login(ctx context.Context, cred *mint.Credential) (*provision.C
 
 // system connects with the directory's system credential for a role.
 func (d *Dialer) system(role string) (*nats.Conn, error) {
-	path, err := SystemCreds(d.Dir, d.Contract, role)
+	path, err := SystemCreds(d.Dir, d.contract, role)
 	if err != nil {
 		return nil, err
 	}
@@ -156,10 +156,10 @@ func (d *Dialer) systemText(file files.File) (*nats.Conn, error) {
 
 // preferAnswering makes all connections go to the server that greets first, so that a frozen one does not hold them up.
 func (d *Dialer) preferAnswering() {
-	if urls := strings.Split(d.Url, ","); len(urls) > 1 {
+	if urls := strings.Split(d.url, ","); len(urls) > 1 {
 		ctx, cancel := context.WithTimeout(d.Env.Context, d.Timeout/2)
 		defer cancel()
-		d.Url = strings.Join(connect.FirstToGreet(ctx, urls, d.Opts), ",")
+		d.url = strings.Join(connect.FirstToGreet(ctx, urls, d.opts), ",")
 	}
 }
 
@@ -173,7 +173,7 @@ func (d *Dialer) systemFile(path string) (*nats.Conn, error) {
 
 // Dial connects with opts. line is the size of the CONNECT line in bytes, for the error message.
 func (d *Dialer) Dial(line int, opts ...nats.Option) (*nats.Conn, error) {
-	nc, err := connect.To(d.Env.Context, d.Url, append(opts, d.Options()...)...)
+	nc, err := connect.To(d.Env.Context, d.url, append(opts, d.Options()...)...)
 	if err != nil {
 		return nil, d.Unreachable(err, line+len(ClientName))
 	}
@@ -188,10 +188,10 @@ func (d *Dialer) Dial(line int, opts ...nats.Option) (*nats.Conn, error) {
 // may have other settings.
 func (d *Dialer) checkExamined(nc *nats.Conn) error {
 	id := nc.ConnectedServerId()
-	if d.reached == nil {
-		d.reached = map[string]string{}
+	if d.connected == nil {
+		d.connected = map[string]string{}
 	}
-	d.reached[id] = nc.ConnectedServerName()
+	d.connected[id] = nc.ConnectedServerName()
 	if d.fitIDs == nil || slices.Contains(d.fitIDs, id) {
 		return nil
 	}
@@ -205,15 +205,15 @@ const ClientName = "cotalctl"
 
 // Options keep the order of the URLs, because the later ones may be leaf nodes.
 func (d *Dialer) Options() []nats.Option {
-	return append([]nats.Option{nats.Timeout(d.Timeout), nats.NoReconnect(), nats.DontRandomize(), nats.Name(ClientName), connect.Quiet()}, d.Opts...)
+	return append([]nats.Option{nats.Timeout(d.Timeout), nats.NoReconnect(), nats.DontRandomize(), nats.Name(ClientName), connect.Quiet()}, d.opts...)
 }
 
 func (d *Dialer) Unreachable(err error, line int) error {
 	margin := 0
-	if d.Contract != nil { // a renewal has none
-		margin = d.Contract.Broker.Margin
+	if d.contract != nil { // a renewal has none
+		margin = d.contract.Broker.Margin
 	}
-	return connect.NotConnected("server "+connect.Redacted(d.Url), err, line, margin)
+	return connect.NotConnected("server "+connect.Redacted(d.url), err, line, margin)
 }
 
 // SelfRenewing ends the name of a connection whose process mints its own credential. A key rotation does not wait for those.

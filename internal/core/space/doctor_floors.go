@@ -14,7 +14,7 @@ func FloorsFor(dir string, ct *contract.Contract, t *contract.Topology) (doctor.
 	if err != nil {
 		return doctor.Floors{}, err
 	}
-	held, err := record.LargestHeld(dir)
+	held, err := record.LargestConnect(dir)
 	floors.ControlLine = max(floors.ControlLine, held+ct.Broker.Margin)
 	return floors, err
 }

@@ -59,7 +59,7 @@ func (d *Dialer) Fit(r FitRequest, stores map[string]string) (*Fitness, error) {
 	ask := func() (*Fitness, error) { return d.AskDoctor(r, stores) }
 	if b != nil {
 		ask = func() (*Fitness, error) {
-			return b.fitness.Get([3]any{d.Contract, d.Topology, stores != nil}, func() (*Fitness, error) { return d.AskDoctor(r, stores) })
+			return b.fitness.get([3]any{d.contract, d.topology, stores != nil}, func() (*Fitness, error) { return d.AskDoctor(r, stores) })
 		}
 	}
 	found, err := ask()
@@ -87,24 +87,24 @@ func (f *Fitness) refuseUnhealthy(stores map[string]string) error {
 	if err := f.dialer.Env.quote(report, ""); err != nil {
 		return err
 	}
-	return exit.Refused(fmt.Errorf("the stores of space %s are not healthy, and nothing was written", f.dialer.Space),
+	return exit.Refused(fmt.Errorf("the stores of space %s are not healthy, and nothing was written", f.dialer.space),
 		"fix that, or skip the checks with --skip-doctor REASON, which is logged; a renewal with --key is not stopped")
 }
 
 func (d *Dialer) AskDoctor(r FitRequest, stores map[string]string) (*Fitness, error) {
-	f := &Fitness{dialer: d, entry: keydir.LogEntry{Command: r.Command, Server: LoggedURLs(d.Url)}}
+	f := &Fitness{dialer: d, entry: keydir.LogEntry{Command: r.Command, Server: LoggedURLs(d.url)}}
 	if r.SkipDoctor != "" {
-		f.entry.Event, f.entry.Reason, f.entry.Skipped = keydir.LogSkipDoctor, strings.TrimSpace(r.SkipDoctor), gateChecksOf(d.Contract)
+		f.entry.Event, f.entry.Reason, f.entry.Skipped = keydir.LogSkipDoctor, strings.TrimSpace(r.SkipDoctor), gateChecksOf(d.contract)
 		fmt.Fprintf(d.Env.Notes, "cotalctl: warning: the servers were not checked: --skip-doctor %q\n", f.entry.Reason)
 		return f, nil
 	}
 	var err error
-	if f.floors, err = FloorsFor(d.Dir.Path(), d.Contract, d.Topology); err != nil {
+	if f.floors, err = FloorsFor(d.Dir.Path(), d.contract, d.topology); err != nil {
 		return nil, err
 	}
 	var health *doctor.HealthOptions
 	if stores != nil {
-		RenewDoctor(d.Env, Request{Dir: d.Dir.Path(), Server: d.Url, Options: d.Opts, Timeout: d.Timeout}, d.Contract)
+		RenewDoctor(d.Env, Request{Dir: d.Dir.Path(), Server: d.url, Options: d.opts, Timeout: d.Timeout}, d.contract)
 		health = &doctor.HealthOptions{}
 		if d.Env.batch == nil { // a batch asks once, for all its spaces
 			health.Accounts = sorted.Values(stores)
@@ -115,7 +115,7 @@ func (d *Dialer) AskDoctor(r FitRequest, stores map[string]string) (*Fitness, er
 		return nil, err
 	}
 	defer nc.Close()
-	if err := connect.CheckVersion(nc.ConnectedServerVersion(), d.Contract.Broker.Floor); err != nil {
+	if err := connect.CheckVersion(nc.ConnectedServerVersion(), d.contract.Broker.Floor); err != nil {
 		return nil, err
 	}
 	if f.survey, err = Consult(d.Env, nc, doctor.Options{Timeout: r.Wait, Servers: r.Servers, Clusters: r.Cluster, Health: health}); err != nil {
@@ -158,8 +158,8 @@ func (s *Space) CheckFitness() (err error) {
 	return err
 }
 
-// Begin logs the doctor's result before the first change of a plan.
-func (s *Space) Begin(plan *provision.Plan) error {
+// LogFitness logs the doctor's result before the first change of a plan.
+func (s *Space) LogFitness(plan *provision.Plan) error {
 	if plan.Pending() == 0 || s.logged {
 		return nil
 	}
@@ -219,11 +219,11 @@ func Consult(env *Env, nc *nats.Conn, o doctor.Options) (*survey, error) {
 // Doctor connects with the directory's doctor credential. The text in otherwise is appended to the hint of any error.
 func (d *Dialer) Doctor(otherwise string) (*nats.Conn, error) {
 	remedy := "replace the system credentials: cotalctl rotate system --dir " + show.Arg(d.Dir.Path()) + otherwise
-	if d.Contract.Roles[contract.RoleDoctor] == "" {
+	if d.contract.Roles[contract.RoleDoctor] == "" {
 		return nil, exit.Failed(fmt.Errorf("contract %s has no profile with the role %s, so the servers cannot be checked",
-			d.Contract.Name, contract.RoleDoctor), "name one under roles: in its contract.yaml"+otherwise)
+			d.contract.Name, contract.RoleDoctor), "name one under roles: in its contract.yaml"+otherwise)
 	}
-	path, err := SystemCreds(d.Dir, d.Contract, contract.RoleDoctor)
+	path, err := SystemCreds(d.Dir, d.contract, contract.RoleDoctor)
 	if errors.Is(err, keydir.ErrNotFound) {
 		return nil, exit.Failed(fmt.Errorf("there is no credential to check the servers with: %w", err), remedy)
 	}
@@ -321,7 +321,7 @@ func (f *Fitness) CheckConnectSize(cred *mint.Credential) error {
 	if f == nil || f.survey == nil {
 		return nil
 	}
-	line := cred.ConnectBytes("") + f.dialer.Contract.Broker.Margin
+	line := cred.ConnectBytes("") + f.dialer.contract.Broker.Margin
 	if line <= f.floors.ControlLine {
 		return nil
 	}
@@ -336,7 +336,7 @@ func (f *Fitness) Record() error {
 	if f == nil {
 		return nil
 	}
-	return f.dialer.Dir.AppendLog(f.dialer.Space, f.dialer.Env.Now(), f.Entries("")...)
+	return f.dialer.Dir.AppendLog(f.dialer.space, f.dialer.Env.Now(), f.Entries("")...)
 }
 
 func (f *Fitness) Entries(user string) []keydir.LogEntry {
@@ -351,7 +351,7 @@ func (f *Fitness) Entries(user string) []keydir.LogEntry {
 // results could only warn that the listeners are open.
 func (d *Dialer) withoutNeededListeners(report *doctor.Report) *doctor.Report {
 	const leafCheck, mqttCheck = "D012", "D013"
-	l, out := LoginsOf(d.Contract, d.Topology, ""), *report
+	l, out := LoginsOf(d.contract, d.topology, ""), *report
 	out.Checks = slices.DeleteFunc(slices.Clone(out.Checks), func(r doctor.Result) bool {
 		return l.Leaf && r.ID == leafCheck || l.MQTT && r.ID == mqttCheck
 	})

@@ -26,12 +26,12 @@ type Env struct {
 
 	Stopping func(consumers int) // called when the embedded broker begins to stop; may be nil
 
-	enter EnterAlone            // see UsePlane
+	enter EnterWithoutPlane     // see UsePlane
 	offer keydir.Offer          // see UseAgent
 	batch *Batch                // nil for a single command
 	cache *cache                // nil for a single command
 	judge *credential.Judge     // shared by all mints of one space in a batch or a Resident
-	keys  map[string]SigningKey // a batch's cache, by account; nil disables it
+	keys  map[string]signingKey // a batch's cache, by account; nil disables it
 }
 
 // UseAgent offers keys in an ssh-agent for those that the command makes. It is no field, because public packages hand out an Env.
@@ -55,7 +55,7 @@ func ForService(e *Env) Env {
 func JudgeOf(e *Env) *credential.Judge { return e.judge }
 
 // CacheSigningKeys makes a command read each account's signing key once. The command must not replace such a key.
-func CacheSigningKeys(e *Env) { e.keys = map[string]SigningKey{} }
+func CacheSigningKeys(e *Env) { e.keys = map[string]signingKey{} }
 
 // ReportStep passes an applied step to [Env.Applied].
 func ReportStep(e *Env, a provision.Action) {
@@ -78,11 +78,11 @@ func (e *Env) WarnCopied(d *keydir.Dir, space string) {
 		"cotalctl provision space %s --dir %s has rewritten it\n", filepath.Join(at, "server.conf"), show.Path(from), space, show.Arg(at))
 }
 
-// EnterAlone enters the recorded host credentials of a space in its ledger while no plane runs.
-type EnterAlone func(*Env, Request) error
+// EnterWithoutPlane enters the recorded host credentials of a space in its ledger while no plane runs.
+type EnterWithoutPlane func(*Env, Request) error
 
 // UsePlane sets how a mint reaches the ledger of a space whose plane is down.
-func UsePlane(e *Env, enter EnterAlone) { e.enter = enter }
+func UsePlane(e *Env, enter EnterWithoutPlane) { e.enter = enter }
 
 // EnterInLedger calls the function of [UsePlane].
 func EnterInLedger(ctx context.Context, e *Env, req Request) error {

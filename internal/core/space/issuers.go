@@ -38,7 +38,7 @@ func (v *Servers) issuersBeyond() ([]issuer.Finding, error) {
 	if len(links) < 2 {
 		return nil, nil
 	}
-	want, err := record.Issuers(v.Dir, v.Space, v.Env.Now())
+	want, err := record.Issuers(v.Dir, v.space, v.Env.Now())
 	if err != nil || want.Callout == "" {
 		return nil, err
 	}

@@ -15,23 +15,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Hold says how a directory is locked.
-type Hold struct {
-	Wait  time.Duration // a hung command must not block others forever
-	Pause bool          // see [keydir.Dir.Pause]
+// hold says how a directory is locked.
+type hold struct {
+	wait  time.Duration // a hung command must not block others forever
+	pause bool          // see [keydir.Dir.Pause]
 }
 
 // UntilFree is the wait of a command that cannot give up, because it is halfway through.
 const UntilFree = math.MaxInt64
 
-// Lock is the only place that locks a directory. Another command may have edited it meanwhile, so lock then reads the operator and the system
+// lockDir is the only place that locks a directory. Another command may have edited it meanwhile, so lock then reads the operator and the system
 // account again. Callers read records, contracts and accounts after it.
-func Lock(e *Env, d *keydir.Dir, h Hold) (unlock func(), err error) {
+func lockDir(e *Env, d *keydir.Dir, h hold) (unlock func(), err error) {
 	take := d.Lock
-	if h.Pause {
+	if h.pause {
 		take = d.Pause
 	}
-	ctx, cancel := context.WithTimeout(e.Context, h.Wait)
+	ctx, cancel := context.WithTimeout(e.Context, h.wait)
 	defer cancel()
 	if unlock, err = take(ctx); err != nil {
 		return nil, err
@@ -51,13 +51,13 @@ func Pause(env *Env, d *keydir.Dir) (release func(), err error) {
 	b := env.batch
 	leaveBatch := func() {}
 	if b != nil {
-		b.Editing.Lock()
-		leaveBatch = b.Editing.Unlock
+		b.editing.Lock()
+		leaveBatch = b.editing.Unlock
 	}
-	if b.Holds() {
+	if b.holds() {
 		return leaveBatch, nil
 	}
-	unlock, err := Lock(env, d, Hold{Wait: retry.Given(env.Context, pauseWait), Pause: true})
+	unlock, err := lockDir(env, d, hold{wait: retry.Given(env.Context, pauseWait), pause: true})
 	if err != nil {
 		leaveBatch()
 		return nil, err
@@ -75,7 +75,7 @@ func Edit(env *Env, path string, wait time.Duration, edit func(*keydir.Dir) erro
 		return err
 	}
 	d.Observe(env.Wrote)
-	unlock, err := Lock(env, d, Hold{Wait: wait})
+	unlock, err := lockDir(env, d, hold{wait: wait})
 	if err != nil {
 		return err
 	}
@@ -86,15 +86,15 @@ func Edit(env *Env, path string, wait time.Duration, edit func(*keydir.Dir) erro
 // Lock locks the directory until Close, unless the batch has done so. It then reads the space's record into s.recorded, and fails if the
 // space is away.
 func (s *Space) Lock() error {
-	if s.Env.batch.Holds() {
+	if s.Env.batch.holds() {
 		s.Dir = s.Env.batch.dir
 		return target.InTurn(s.ReadRecord, s.acceptAgent)
 	}
 	s.Dir.Observe(s.Env.Wrote)
-	if s.Servers.urgent {
+	if s.Servers.noWait {
 		return s.lockIfFree()
 	}
-	unlock, err := Lock(s.Env, s.Dir, Hold{Wait: retry.Limit(s.Env.Context, s.Request.Timeout)}) // its holder may wait for an election
+	unlock, err := lockDir(s.Env, s.Dir, hold{wait: retry.Limit(s.Env.Context, s.Request.Timeout)}) // its holder may wait for an election
 	if err != nil {
 		return err
 	}
@@ -102,13 +102,13 @@ func (s *Space) Lock() error {
 	if err := target.InTurn(s.ReadRecord, s.acceptAgent); err != nil || s.Request.PlanOnly {
 		return err
 	}
-	return s.Writer().Settle(s.Env.Context)
+	return s.Writer().ApplyWaiting(s.Env.Context)
 }
 
 // lockIfFree is lock for a revocation. That needs the lock only to start a broker on the directory's stores, and can do without one.
 func (s *Space) lockIfFree() (err error) {
 	if s.Request.Server == "" {
-		if s.ReleaseLock, err = Lock(s.Env, s.Dir, Hold{}); err != nil && !errors.Is(err, keydir.ErrLocked) {
+		if s.ReleaseLock, err = lockDir(s.Env, s.Dir, hold{}); err != nil && !errors.Is(err, keydir.ErrLocked) {
 			return err
 		}
 	}
@@ -130,8 +130,8 @@ func (s *Space) Writer() *accounts.Writer {
 		w.Pushed = func(name string) {
 			ReportStep(s.Env, provision.Action{Kind: provision.KindAccount, Name: name, Action: "push"})
 		}
-		w.Urgent, w.Detached = s.Servers.urgent, s.Request.Detached
-		if w.Urgent {
+		w.NoWait, w.PushOnly = s.Servers.noWait, s.Request.Detached
+		if w.NoWait {
 			w.Wait = shortWait
 		}
 		s.accountWriter = w
@@ -140,7 +140,7 @@ func (s *Space) Writer() *accounts.Writer {
 }
 
 // Update calls edit with the accounts locked. Every file that a revocation writes must be written so.
-func (s *Space) Update(edit func(accounts.Record) error) error {
+func (s *Space) Update(edit func(accounts.Locked) error) error {
 	return s.Writer().Update(s.Env.Context, edit)
 }
 

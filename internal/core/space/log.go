@@ -34,7 +34,7 @@ func (s Logger) Around(plan *provision.Plan, do func() error) error {
 		return err
 	}
 	e := changeEntry(s.Env, plan, err)
-	e.Reached = s.Servers.Told()
+	e.Reached = s.Servers.Reached()
 	if after, unread := minted.StillValid(s.Dir, s.Name, before); unread == nil && len(after) < len(before) {
 		left := slice.Group(after, minted.ID)
 		e.Ended = s.LoginsOf(slice.Filter(before, func(i keydir.Issued) bool { return left[minted.ID(i)] == nil }))

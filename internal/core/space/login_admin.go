@@ -33,7 +33,7 @@ func (s *Space) LacksAdmin() (bool, error) {
 	if !errors.Is(err, keydir.ErrNotFound) {
 		return false, err
 	}
-	held, err := s.Servers.Held(s.Dir.SystemAccount())
+	held, err := s.Servers.JWTsOf(s.Dir.SystemAccount())
 	return err == nil && !s.Dir.SystemAhead(held), err
 }
 
@@ -49,7 +49,7 @@ func (s *Space) RestoreAdmin() error {
 	if err != nil {
 		return err
 	}
-	return s.Servers.convergeSystem()
+	return s.Servers.pushAndVerifySystem()
 }
 
 func (s *Space) AddAdmin() error {
@@ -57,7 +57,7 @@ func (s *Space) AddAdmin() error {
 	if err != nil {
 		return err
 	}
-	held, err := s.Servers.Held(s.Dir.SystemAccount())
+	held, err := s.Servers.JWTsOf(s.Dir.SystemAccount())
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (s *Space) AddAdmin() error {
 	scope.Key, scope.Role, scope.Description = public, AdminRole, "lists and drops connections for cotalctl login"
 	scope.Template.Pub.Allow, scope.Template.Sub.Allow = adminRequests, jwt.StringList{"_INBOX_login.{{subject()}}.>"}
 	scope.Template.AllowedConnectionTypes = jwt.StringList{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
-	return s.Update(func(record accounts.Record) error {
+	return s.Update(func(record accounts.Locked) error {
 		return record.EditSystem(held, func(c *jwt.AccountClaims) {
 			for _, lost := range keydir.ScopesByRole(c, AdminRole) {
 				c.SigningKeys.Remove(lost.Key)

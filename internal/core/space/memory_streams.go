@@ -140,12 +140,12 @@ func (r hosted) restore(env *Env, h *Hosted, broker *embedded.Server) error {
 	if err != nil {
 		return err
 	}
-	s := NewSpace(env, Request{Timeout: restoreTime}, ToEdit).Borrow(r.Space, r.SpaceInfo, r.contract, topology)
+	s := NewSpace(env, Request{Timeout: restoreTime}, ToEdit).WithContract(r.Space, r.SpaceInfo, r.contract, topology)
 	s.Dir = h.dir
 	s.Attach()
 	s.Servers.use(broker)
 	if pin, _ := broker.Pin(); pin != "" {
-		s.Servers.Opts = []nats.Option{connect.Pinned(broker.Pin)}
+		s.Servers.opts = []nats.Option{connect.Pinned(broker.Pin)}
 	}
 	s.session = s.Stores().Open()
 	defer s.session.Close()

@@ -31,17 +31,17 @@ const (
 
 // traits are the ways in which the purposes differ.
 type traits struct {
-	urgent   bool // it waits for no other command and no slow server, and goes on without a contract that fails to load
+	noWait   bool // it waits for no other command and no slow server, and goes on without a contract that fails to load
 	strict   bool // the servers must be counted, even with --skip-doctor, and their clocks must agree
 	applying bool // the command has the flags of apply
 	rekeys   bool // the directory's key is being replaced, so the servers need not trust it
 }
 
 var purposes = map[Purpose]traits{
-	ToRevoke:          {urgent: true, strict: true},
+	ToRevoke:          {noWait: true, strict: true},
 	ToRotate:          {strict: true},
 	ToMove:            {strict: true},
-	toInspect:         {urgent: true},
+	toInspect:         {noWait: true},
 	ToSetUpCallout:    {strict: true, applying: true},
 	ToApply:           {applying: true},
 	ToRestore:         {strict: true},
@@ -50,7 +50,7 @@ var purposes = map[Purpose]traits{
 
 // NewSpace is the only function that makes a Space.
 func NewSpace(env *Env, req Request, p Purpose) *Space {
-	req.Unread = req.Unread || purposes[p].urgent
+	req.Unread = req.Unread || purposes[p].noWait
 	return &Space{Env: env, Request: req, Loaded: record.Loaded{Name: req.Name}, Servers: Servers{traits: purposes[p], began: time.Now()}}
 }
 
@@ -85,7 +85,7 @@ func (s *Space) Attach() {
 	v.Req = s.Request
 	v.writer = s.Writer()
 	v.Dialer = NewDialer(s.Env, s.Loaded, s.Request)
-	v.renews = &Renewal{Env: s.Env, Req: s.Request, urgent: v.urgent}
+	v.renews = &renewal{env: s.Env, req: s.Request, noWait: v.noWait}
 }
 
 // Start finds the broker, and opens a session with it.
@@ -96,17 +96,17 @@ func (s *Space) Start() error {
 		return err
 	}
 	switch {
-	case v.Broker != nil && !s.Env.batch.Holds():
+	case v.Broker != nil && !s.Env.batch.holds():
 		s.Env.batch.keep(s)
-	case v.urgent && v.Broker == nil && s.ReleaseLock != nil:
+	case v.noWait && v.Broker == nil && s.ReleaseLock != nil:
 		s.ReleaseLock()
 	}
 	s.session = s.Stores().Open()
 	return nil
 }
 
-// Borrow gives s a contract that its caller has loaded.
-func (s *Space) Borrow(name string, info keydir.SpaceInfo, c *contract.Contract, t *contract.Topology) *Space {
+// WithContract gives s a contract that its caller has loaded.
+func (s *Space) WithContract(name string, info keydir.SpaceInfo, c *contract.Contract, t *contract.Topology) *Space {
 	s.Name = name
 	s.Info = info
 	s.Contract = c

@@ -26,7 +26,7 @@ func (s *Space) Provision() (*Change, error) {
 
 // provision writes the accounts, pushes them to the broker, and applies the plan.
 func (u *AccountUpdate) provision(plan *provision.Plan, system *SystemEdit) error {
-	if err := u.Begin(plan); err != nil {
+	if err := u.LogFitness(plan); err != nil {
 		return err
 	}
 	replaces := slices.ContainsFunc(plan.Actions, func(a provision.Action) bool { return a.Kind == provision.KindContract })
@@ -59,7 +59,7 @@ func (u *AccountUpdate) provision(plan *provision.Plan, system *SystemEdit) erro
 	if err := u.WriteSystem(system); err != nil {
 		return err
 	}
-	err := target.InTurn(u.Servers.Converge, u.Servers.CheckAdmitted, func() error { return u.applyPlan(plan) })
+	err := target.InTurn(u.Servers.PushAndVerify, u.Servers.CheckAdmitted, func() error { return u.applyPlan(plan) })
 	if err != nil && replaces {
 		fmt.Fprintln(u.Env.Notes, "cotalctl: warning: new credentials already follow the new contract, but the servers may not: "+
 			"run this again, or provision the old contract")

@@ -164,11 +164,11 @@ func (p *spacePlanner) noteReissues(edited []string) error {
 	}
 	byProfile := slice.Group(issued, func(i keydir.Issued) string { return i.Profile })
 	old := p.versions.Old.Contract
-	versions := &Memo[string, *assess.Version]{}
+	versions := &memo[string, *assess.Version]{}
 	for _, profile := range edited {
 		stale := slice.Filter(byProfile[profile], func(i keydir.Issued) bool {
 			follows := slices.ContainsFunc(p.Info.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
-			was, unread := versions.Get(i.Contract, func() (*assess.Version, error) { return p.mintedUnder(i.Contract) })
+			was, unread := versions.get(i.Contract, func() (*assess.Version, error) { return p.mintedUnder(i.Contract) })
 			return !follows && (unread != nil || p.mintsOtherwise(was, i))
 		})
 		if len(stale) == 0 || p.Contract.Profiles[profile] == nil {
@@ -201,16 +201,16 @@ func (p *spacePlanner) mintsOtherwise(was *assess.Version, i keydir.Issued) bool
 
 // noteScopedUsers names the live subscriptions that end. Only the users of a scoped key follow a contract at once.
 func (p *spacePlanner) noteScopedUsers() error {
-	for _, acc := range slice.Filter(p.accounts.Accounts, func(acc AccountState) bool { return acc.Had != nil }) {
+	for _, acc := range slice.Filter(p.accounts.Accounts, func(acc AccountState) bool { return acc.Stored != nil }) {
 		scopes := map[string]jwtplan.Rescoped{}
 		for _, k := range p.accounts.PartsOf(acc.Name).Scoped {
 			next, err := p.ScopeOf(k)
 			if err != nil {
 				return err
 			}
-			scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: jwtplan.ScopeIn(acc.Had.Claims, k.Key), Has: next}
+			scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: jwtplan.ScopeIn(acc.Stored.Claims, k.Key), Has: next}
 		}
-		clients, unseen := jwtplan.Subscribers(p.Env.Context, p.Servers.Set.Links(), acc.Had.Claims, scopes, nil)
+		clients, unseen := jwtplan.Subscribers(p.Env.Context, p.Servers.Set.Links(), acc.Stored.Claims, scopes, nil)
 		p.assessed.Add(assess.Subscriptions(p.AccountLabel(acc.Name), clients, unseen)...)
 	}
 	return nil

@@ -78,7 +78,7 @@ func (p *spacePlanner) readVersions() error {
 func (p *spacePlanner) planStores() (err error) {
 	push := p.accounts.SyncAccounts
 	if p.versions.Edited { // only what is on record: the plan may yet be refused
-		push = p.Servers.Converge
+		push = p.Servers.PushAndVerify
 	}
 	if err := p.accounts.CatchUp(push); err != nil {
 		return err

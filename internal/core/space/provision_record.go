@@ -66,7 +66,7 @@ func (s *Space) nextRecord(old record.Record) (keydir.SpaceInfo, error) {
 }
 
 func (s *Space) WriteRecord() error {
-	return s.Update(func(accounts.Record) error { // a revocation must see an Away mark, or be seen by the move
+	return s.Update(func(accounts.Locked) error { // a revocation must see an Away mark, or be seen by the move
 		_, err := s.Dir.WriteSpace(s.Name, s.Info)
 		return err
 	})

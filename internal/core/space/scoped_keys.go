@@ -89,7 +89,7 @@ func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {
 	} else if usable {
 		next.Key = old.Key
 	} else {
-		key, public, err := s.DrawScoped(next.Name)
+		key, public, err := s.NewScopedKey(next.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -137,7 +137,7 @@ func (u *AccountUpdate) editScoped(k keydir.ScopedKey, made string, seed func() 
 	}
 	plan := NewPlan(u.Name, append(actions, key)...)
 	return u.AccountChange(plan, func() error {
-		if err := u.Begin(plan); err != nil {
+		if err := u.LogFitness(plan); err != nil {
 			return err
 		}
 		return target.InTurn(steps...)

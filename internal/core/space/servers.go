@@ -30,15 +30,15 @@ type Servers struct {
 	writer *accounts.Writer
 	began  time.Time
 
-	Broker *embedded.Server // nil unless it runs in this process
-	Alone  bool             // no broker runs, and another command has the directory's stores
-	Home   accounts.Link    // to the named broker; its connections are made on demand
-	Set    *brokers.Set     // nil until the named broker is counted, and if it cannot be
+	Broker   *embedded.Server // nil unless it runs in this process
+	NoServer bool             // no broker runs, and another command has the directory's stores
+	Home     accounts.Link    // to the named broker; its connections are made on demand
+	Set      *brokers.Set     // nil until the named broker is counted, and if it cannot be
 
-	searched bool           // the other brokers are linked too
-	said     []string       // see say
-	Fitness  *Fitness       // nil if the doctor did not run
-	Proof    accounts.Proof // of the last convergence
+	searched bool                // the other brokers are linked too
+	said     []string            // see say
+	Fitness  *Fitness            // nil if the doctor did not run
+	Result   accounts.PushResult // of the last convergence
 }
 
 // Say prints a note or a warning once.
@@ -50,27 +50,27 @@ func (v *Servers) Say(text string) {
 }
 
 // External reports whether the command reaches servers that run outside of it.
-func (v *Servers) External() bool { return v.Broker == nil && !v.Alone }
+func (v *Servers) External() bool { return v.Broker == nil && !v.NoServer }
 
 // Start finds the broker: the named server, the one that runs on the directory, else an embedded one.
 func (v *Servers) Start() error {
 	switch b := v.Env.batch; {
-	case b.Holds():
+	case b.holds():
 		v.use(b.broker)
-	case v.Url != "":
+	case v.url != "":
 	case !v.Dir.Locked(): // a revocation beside another command
 		running := v.Dir.Serving(v.Env.Context)
-		v.Alone = running == nil
-		if v.Alone {
+		v.NoServer = running == nil
+		if v.NoServer {
 			return nil
 		}
-		v.Url = running.URL
+		v.url = running.URL
 	default:
 		if err := v.embed(); err != nil {
 			return err
 		}
 	}
-	if v.urgent {
+	if v.noWait {
 		v.preferAnswering()
 	}
 	// An embedded broker stands in for the directory's servers only if it has no others, which would refuse the new credentials.
@@ -81,11 +81,11 @@ func (v *Servers) Start() error {
 }
 
 func (v *Servers) embed() error {
-	config := serverOptions(v.Contract)
+	config := serverOptions(v.contract)
 	config.Port = -1
 	broker, err := embedded.Start(v.Env.Context, embedded.Options{Dir: v.Dir, Config: config, Stopping: v.Env.Stopping})
 	if running, ok := errors.AsType[*embedded.RunningError](err); ok {
-		v.Url = running.Running.URL
+		v.url = running.Running.URL
 		return nil
 	}
 	if err == nil {
@@ -99,7 +99,7 @@ func (v *Servers) embed() error {
 func (v *Servers) use(broker *embedded.Server) {
 	v.Broker = broker
 	v.renews.broker = broker
-	v.Url = broker.ClientURL()
+	v.url = broker.ClientURL()
 }
 
 func (v *Servers) Close() {
@@ -122,7 +122,7 @@ func (v *Servers) connectSystem() (err error) {
 
 // connectDoctor connects in the doctor role.
 func (v *Servers) connectDoctor() error {
-	err := record.RequireRole(v.Contract, contract.RoleDoctor)
+	err := record.RequireRole(v.contract, contract.RoleDoctor)
 	if err == nil && v.Home.Doctor == nil {
 		v.Home.Doctor, err = v.system(contract.RoleDoctor)
 	}
@@ -142,13 +142,13 @@ func (v *Servers) CheckAccess() error {
 	if !v.External() {
 		return nil
 	}
-	if err := record.RequireRole(v.Contract, contract.RolePushClaims); err != nil && v.Req.Creds == "" {
+	if err := record.RequireRole(v.contract, contract.RolePushClaims); err != nil && v.Req.Creds == "" {
 		return err
 	}
 	if err := v.connectSystem(); err != nil {
 		return err
 	}
-	return connect.CheckVersion(v.Home.Pusher.ConnectedServerVersion(), v.Contract.Broker.Floor)
+	return connect.CheckVersion(v.Home.Pusher.ConnectedServerVersion(), v.contract.Broker.Floor)
 }
 
 // MaxPayload returns the largest message that the servers accept, or 0 if no server was reached.
@@ -167,21 +167,21 @@ func (v *Servers) Examined() []string {
 	return slice.Map(cmp.Or(v.Fitness, &Fitness{}).servers, func(s doctor.ReportServer) string { return s.Name })
 }
 
-// Told returns the names of the external servers that enforce the accounts. For a command that changes no account, they are those that it
+// Reached returns the names of the external servers that enforce the accounts. For a command that changes no account, they are those that it
 // worked with.
-func (v *Servers) Told() []string {
+func (v *Servers) Reached() []string {
 	switch {
 	case !v.External() || v.Dialer == nil:
 		return nil
-	case len(v.Proof.Servers) > 0:
-		return v.Proof.Servers
+	case len(v.Result.Servers) > 0:
+		return v.Result.Servers
 	case v.Set != nil:
 		return sorted.Set(sorted.Values(v.Set.Names()))
 	}
-	return sorted.Set(v.Examined(), sorted.Values(v.reached)) // without the doctor, only directly connected servers are known
+	return sorted.Set(v.Examined(), sorted.Values(v.connected)) // without the doctor, only directly connected servers are known
 }
 
 // MemberURLs returns the named URLs, without those of servers that have logins of their own.
 func (v *Servers) MemberURLs() []string {
-	return slices.DeleteFunc(strings.Split(v.Url, ","), func(url string) bool { return v.Set != nil && v.Set.IsStranger(url) })
+	return slices.DeleteFunc(strings.Split(v.url, ","), func(url string) bool { return v.Set != nil && v.Set.IsStranger(url) })
 }

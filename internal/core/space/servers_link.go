@@ -26,7 +26,7 @@ import (
 // link connects the writer to the servers of the named broker that answer at once.
 func (v *Servers) link() error {
 	switch {
-	case v.writer.Links != nil || v.Alone:
+	case v.writer.Links != nil || v.NoServer:
 		return nil
 	case v.Broker != nil:
 		v.writer.Links = []*accounts.Link{{Local: v.Broker}}
@@ -36,12 +36,12 @@ func (v *Servers) link() error {
 	if err := cmp.Or(err, v.connectSystem()); err != nil {
 		return err
 	}
-	v.Home.URL = v.Url
+	v.Home.URL = v.url
 	v.Home.Listener = v.listener
 	if err = v.connectDoctor(); err == nil {
 		v.Set, err = brokers.Open(v.Env.Context, config, &v.Home)
 	}
-	excused := config.Roll.Stated.Skip || record.RequireRole(v.Contract, contract.RoleDoctor) != nil
+	excused := config.Roll.Stated.Skip || record.RequireRole(v.contract, contract.RoleDoctor) != nil
 	switch {
 	case err == nil:
 		if err := v.checkCounted(&v.Home); err != nil {
@@ -76,12 +76,12 @@ func (v *Servers) config() (brokers.Config, error) {
 		c.Roll.Stated.Clusters = fit.Cluster
 		c.Roll.Stated.Skip = fit.SkipDoctor != "" && !v.strict
 	}
-	c.URLs = strings.Split(v.Url, ",")
+	c.URLs = strings.Split(v.url, ",")
 	c.Dial = v.linkTo
 	c.Timeout = v.Timeout
 	c.Now = v.Env.Now
 	if b := v.Env.batch; b != nil {
-		c.Cached = b.greeted.Get
+		c.Cached = b.greeted.get
 	}
 	return c, err
 }
@@ -111,7 +111,7 @@ func (v *Servers) checkCounted(l *accounts.Link) error {
 			return err
 		}
 	}
-	if err := v.learnKeys(c.Connected.Operators); err != nil || v.urgent || v.rekeys {
+	if err := v.learnKeys(c.Connected.Operators); err != nil || v.noWait || v.rekeys {
 		return err
 	}
 	return v.WithRemedy(l.CheckTrusts("", v.Dir.SignerKey()))
@@ -121,15 +121,15 @@ func (v *Servers) learnKeys(operators []*jwt.OperatorClaims) error {
 	learn := func() bool {
 		return slices.ContainsFunc(operators, func(op *jwt.OperatorClaims) bool { return keydir.LearnKeys(v.Dir, op) })
 	}
-	if !learn() || v.Req.PlanOnly || v.writer.Detached {
+	if !learn() || v.Req.PlanOnly || v.writer.PushOnly {
 		return nil
 	}
-	err := v.writer.Update(v.Env.Context, func(accounts.Record) error {
+	err := v.writer.Update(v.Env.Context, func(accounts.Locked) error {
 		learn() // the lock may have read the directory again
 		return keydir.KeepKeys(v.Dir)
 	})
-	if v.urgent && errors.Is(err, keydir.ErrLocked) {
-		v.writer.Detached = true
+	if v.noWait && errors.Is(err, keydir.ErrLocked) {
+		v.writer.PushOnly = true
 		return nil
 	}
 	return err
@@ -146,19 +146,19 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 	v.searched = true
 	o := brokers.Search{Until: time.Now().Add(v.Timeout), Waiting: waiting, Found: func() error {
 		v.writer.Links = v.Set.Links()
-		v.writer.Forget()
+		v.writer.DropReadings()
 		switch {
 		case found != nil:
 			return found()
-		case v.strict && !v.urgent:
+		case v.strict && !v.noWait:
 			return cmp.Or(slice.Map(v.Set.Links(), v.checkCounted)...)
 		}
 		return nil
 	}}
 	switch limit := retry.Limit(v.Env.Context, v.Timeout); {
-	case v.urgent && v.Req.PlanOnly:
+	case v.noWait && v.Req.PlanOnly:
 		o.Until = time.Now()
-	case v.urgent:
+	case v.noWait:
 		o.Until = v.began.Add(v.Timeout)
 	case v.strict || v.Req.Patient:
 		o.Forming = time.Now().Add(limit)
@@ -172,7 +172,7 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 // Missed returns why some server may lack the accounts, or nil if each is accounted for.
 func (v *Servers) Missed() error {
 	if v.Set == nil {
-		return v.Proof.Lost
+		return v.Result.Lost
 	}
 	if err := v.LinkAll(); err != nil {
 		return err
@@ -184,11 +184,11 @@ func (v *Servers) Missed() error {
 	if len(coverage.Gaps) > 0 && !v.Req.PlanOnly { // the next run must miss a leaf node even if that has left by then
 		_ = v.remember("") // this run fails anyway
 	}
-	return cmp.Or(coverage.Err(), v.Proof.Lost)
+	return cmp.Or(coverage.Err(), v.Result.Lost)
 }
 
-// Unproven returns why some servers may have been missed, or nil if all are known to have answered.
-func (s *Space) Unproven() error { return s.Servers.Missed() }
+// MissedServers returns why some servers may have been missed, or nil if all are known to have answered.
+func (s *Space) MissedServers() error { return s.Servers.Missed() }
 
 // OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It describes their outdated accounts, and
 // returns the findings about their issuers.

@@ -15,7 +15,7 @@ import (
 func (v *Servers) CheckTrustReachesServers() error {
 	if v.External() {
 		if v.Req.Offline {
-			return exit.Usage(fmt.Errorf("--offline cannot be used while a broker runs on %s: %s", show.Path(v.Req.Dir), connect.Redacted(v.Url)),
+			return exit.Usage(fmt.Errorf("--offline cannot be used while a broker runs on %s: %s", show.Path(v.Req.Dir), connect.Redacted(v.url)),
 				"omit --offline, so that this broker gets the change")
 		}
 		return nil
@@ -69,5 +69,5 @@ func (v *Servers) CheckNoRemoteServers(by string) error {
 			"with the output of cotalctl broker config")
 	}
 	return exit.Refused(err, "name them with --server URL[,URL…]; or change only the directory with --offline, and update them later: "+
-		"cotalctl provision space "+v.Space+" --server URL")
+		"cotalctl provision space "+v.space+" --server URL")
 }

@@ -29,7 +29,7 @@ func (v *Servers) Record() error { return v.remember(v.Req.Server) }
 
 // remember is record with these URLs in place of those of --server.
 func (v *Servers) remember(urls string) error {
-	if v.writer.Detached {
+	if v.writer.PushOnly {
 		return nil
 	}
 	known, err := keydir.KnownTo(v.Dir)
@@ -58,7 +58,7 @@ func (v *Servers) remember(urls string) error {
 	if fmt.Sprint(known) == before {
 		return nil
 	}
-	return v.writer.Update(v.Env.Context, func(accounts.Record) error { return keydir.EditKnown(v.Dir, edit) })
+	return v.writer.Update(v.Env.Context, func(accounts.Locked) error { return keydir.EditKnown(v.Dir, edit) })
 }
 
 // unrecorded returns the new ones among some addresses. A broker that runs on the directory itself needs no record.
@@ -73,8 +73,8 @@ func (v *Servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Se
 		return nil, nil
 	}
 	running, err := v.Dir.RunningBroker(v.Env.Context)
-	onlyOne := len(v.Told()) < 2 && len(v.Set.Roll().Strangers) == 0
-	if running != nil && onlyOne && v.reached[running.ServerID] != "" {
+	onlyOne := len(v.Reached()) < 2 && len(v.Set.Roll().Strangers) == 0
+	if running != nil && onlyOne && v.connected[running.ServerID] != "" {
 		return nil, nil
 	}
 	if errors.Is(err, keydir.ErrLocked) {
@@ -94,9 +94,9 @@ func (v *Servers) NoteSilent() error {
 	var silent []string
 	for _, addresses := range [][]string{
 		slice.Map(configured, func(at keydir.Server) string { return at.Address }),
-		slice.Map(strings.Split(v.Url, ","), servermemory.Address),
+		slice.Map(strings.Split(v.url, ","), servermemory.Address),
 	} {
-		if len(addresses) > len(v.Proof.Servers) {
+		if len(addresses) > len(v.Result.Servers) {
 			silent = sorted.Set(silent, slices.DeleteFunc(addresses, v.Set.Greets))
 		}
 	}
@@ -111,7 +111,7 @@ func (v *Servers) NoteSilent() error {
 
 // RememberServers stores what a command that has opened no [Space] has found out.
 func RememberServers(env *Env, d *keydir.Dir, roll census.Roll) error {
-	return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Record) error {
+	return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Locked) error {
 		return keydir.EditKnown(d, func(k *keydir.Known) {
 			roll.Memory = k.Memory
 			k.Memory = roll.Remembered()
@@ -125,7 +125,7 @@ const recordWait = 2 * time.Second
 // RecordConfig records that a configuration was printed for a server with the given listen address and store.
 func RecordConfig(env *Env, dir, address, store string) error {
 	return Edit(env, dir, recordWait, func(d *keydir.Dir) error {
-		return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Record) error {
+		return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Locked) error {
 			return d.RecordServers(keydir.Server{Address: address, By: byConfig, Store: store})
 		})
 	})
@@ -148,7 +148,7 @@ func Forget(env *Env, dir, name string, ownLogins bool) (removed []string, err e
 			k.Gone = gone
 		}
 	}
-	err = WriterOf(env, d, "", 0).Update(env.Context, func(accounts.Record) error { return keydir.EditKnown(d, edit) })
+	err = WriterOf(env, d, "", 0).Update(env.Context, func(accounts.Locked) error { return keydir.EditKnown(d, edit) })
 	return removed, err
 }
 

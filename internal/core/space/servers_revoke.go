@@ -16,15 +16,15 @@ import (
 // revocation, and needs a push.
 func (v *Servers) AwaitOwnBroker() error {
 	ctx := v.Env.Context
-	if !v.Alone || !keydir.Awaited(ctx, v.Dir) {
+	if !v.NoServer || !keydir.Awaited(ctx, v.Dir) {
 		return nil
 	}
 	limit := time.Until(v.began.Add(v.Req.Timeout))
 	defer retry.Announce(ctx, "the broker of "+show.Path(v.Req.Dir)+" to answer", limit.Round(time.Second))()
 	return retry.For(ctx, limit, 50*time.Millisecond, func() (again bool, err error) {
 		if running := v.Dir.Serving(ctx); running != nil {
-			v.Alone = false
-			v.Url = running.URL
+			v.NoServer = false
+			v.url = running.URL
 			return false, target.InTurn(v.CheckAccess, v.link)
 		}
 		if !keydir.Awaited(ctx, v.Dir) {
@@ -35,10 +35,10 @@ func (v *Servers) AwaitOwnBroker() error {
 	})
 }
 
-// EnforceOnRest calls enforce whenever a search has found more servers.
-func (v *Servers) EnforceOnRest() error {
-	return v.search(v.Enforce, func(why error) {
+// PushToRest calls enforce whenever a search has found more servers.
+func (v *Servers) PushToRest() error {
+	return v.search(v.PushToLinked, func(why error) {
 		left := time.Until(v.began.Add(v.Timeout)).Round(time.Second)
-		v.Say(fmt.Sprintf("note: the change is in force on %s; waiting up to %v for all servers to answer: %s", strings.Join(v.Told(), ", "), left, why))
+		v.Say(fmt.Sprintf("note: the change is in force on %s; waiting up to %v for all servers to answer: %s", strings.Join(v.Reached(), ", "), left, why))
 	})
 }

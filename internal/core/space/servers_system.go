@@ -15,7 +15,7 @@ func (v *Servers) OldPusher() (*nats.Conn, chan struct{}, error) {
 	if v.Home.Pusher == nil {
 		return nil, nil, nil
 	}
-	path, err := SystemCreds(v.Dir, v.Contract, contract.RolePushClaims)
+	path, err := SystemCreds(v.Dir, v.contract, contract.RolePushClaims)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -34,7 +34,7 @@ func (v *Servers) OldPusher() (*nats.Conn, chan struct{}, error) {
 
 // NewPusher tests the new push credential on every named server, and then switches all links to the new credentials.
 func (v *Servers) NewPusher() error {
-	path, err := v.Dir.StagedCreds(v.Contract.Roles[contract.RolePushClaims])
+	path, err := v.Dir.StagedCreds(v.contract.Roles[contract.RolePushClaims])
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (v *Servers) NewPusher() error {
 	if !v.External() {
 		return nil
 	}
-	monitor, err := v.Dir.StagedCreds(v.Contract.Roles[contract.RoleDoctor])
+	monitor, err := v.Dir.StagedCreds(v.contract.Roles[contract.RoleDoctor])
 	for _, l := range v.writer.Links { // the servers close the old connections
 		if err == nil {
 			l.Pusher, err = v.at(l.URL).systemFile(path)

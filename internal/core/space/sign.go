@@ -30,8 +30,8 @@ func (e *Env) IssueIn(d *keydir.Dir, space, account string, o credential.Order) 
 	return cred, issuer, err
 }
 
-// SigningKey is an account with the key that signs its users.
-type SigningKey struct {
+// signingKey is an account with the key that signs its users.
+type signingKey struct {
 	issuer  *mint.Issuer
 	account *keydir.Account
 	read    time.Time
@@ -40,17 +40,17 @@ type SigningKey struct {
 // keyTime is how long a batch caches a signing key. It is short because another command may rotate the key or revoke all users.
 const keyTime = 250 * time.Millisecond
 
-func (e *Env) signingKey(d *keydir.Dir, space, account string) (SigningKey, error) {
+func (e *Env) signingKey(d *keydir.Dir, space, account string) (signingKey, error) {
 	if key, ok := e.keys[account]; ok && time.Since(key.read) < keyTime {
 		return key, nil
 	}
 	kp, acc, err := d.SigningKey(space, account)
 	if err != nil {
-		return SigningKey{}, err
+		return signingKey{}, err
 	}
 	defer kp.Wipe()
 	issuer, err := credential.IssuerFrom(kp, acc.Public)
-	key := SigningKey{issuer, acc, time.Now()}
+	key := signingKey{issuer, acc, time.Now()}
 	if err == nil && e.keys != nil {
 		e.keys[account] = key
 	}

@@ -34,7 +34,7 @@ type Space struct {
 
 	ReleaseLock   func()
 	unlocked      bool               // the lock was released early, after the servers were recorded
-	drawn         []nkeys.KeyPair    // new signing keys, which Close wipes
+	newKeys       []nkeys.KeyPair    // new signing keys, which Close wipes
 	planned       *keydir.Agent      // stands in for that of dir, while dir is nil
 	texts         map[string][]byte  // the files of that version; only while it is being provisioned
 	joined        []provision.Action // what [Space.Join] has changed in the system account, or would
@@ -50,7 +50,7 @@ func (s *Space) Provisioned() bool { return s.Was != "" }
 // newSigningKey generates a key that must be a file, whatever the directory says. It is wiped when the space is closed.
 func (s *Space) newSigningKey() (key nkeys.KeyPair, public string, err error) {
 	if key, public, err = keydir.NewSigningKey(s.Env.Rand); err == nil {
-		s.drawn = append(s.drawn, key)
+		s.newKeys = append(s.newKeys, key)
 	}
 	return key, public, err
 }
@@ -67,7 +67,7 @@ func (s *Space) Close() {
 	if s.ReleaseLock != nil {
 		s.ReleaseLock()
 	}
-	for _, key := range s.drawn {
+	for _, key := range s.newKeys {
 		key.Wipe()
 	}
 }
@@ -90,7 +90,7 @@ func (s *Space) resolve(recorded record.Record) (err error) {
 	if err := errors.Join(record.CheckName(s.Contract, s.Name), record.RequireRole(s.Contract, contract.RoleProvision)); err != nil {
 		return err
 	}
-	if err := keydir.CheckTwins(s.Request.Dir, s.Name, s.Topology.Accounts[1:]...); err != nil {
+	if err := keydir.CheckCaseCollisions(s.Request.Dir, s.Name, s.Topology.Accounts[1:]...); err != nil {
 		return err
 	}
 	s.Was = recorded.Contract
@@ -154,7 +154,7 @@ func (s *Space) loadRecorded() error {
 
 func (s *Space) OpenDir() error {
 	var err error
-	if s.Env.batch.Holds() {
+	if s.Env.batch.holds() {
 		return s.Lock()
 	}
 	if s.Request.PlanOnly {

@@ -23,24 +23,24 @@ import (
 
 // SystemEdit is a planned change of the space's keys in the system account.
 type SystemEdit struct {
-	Actions []provision.Action
-	next    *jwt.AccountClaims
-	tokens  []string             // the servers' JWTs
-	Held    []*jwt.AccountClaims // the directory's claims, then the servers'
-	seeds   []nkeys.KeyPair      // new keys to store
+	Actions  []provision.Action
+	next     *jwt.AccountClaims
+	tokens   []string             // the servers' JWTs
+	Versions []*jwt.AccountClaims // the directory's claims, then the servers'
+	seeds    []nkeys.KeyPair      // new keys to store
 }
 
 // EditSystem starts an edit from the system account of the directory and of the servers.
 func (s *Space) EditSystem() (e *SystemEdit, err error) {
 	if s.Dir == nil { // a plan for a directory that does not exist yet
-		return &SystemEdit{next: jwt.NewAccountClaims("SYS"), Held: []*jwt.AccountClaims{{}}}, nil
+		return &SystemEdit{next: jwt.NewAccountClaims("SYS"), Versions: []*jwt.AccountClaims{{}}}, nil
 	}
-	e = &SystemEdit{Held: []*jwt.AccountClaims{s.Dir.SystemClaims()}}
+	e = &SystemEdit{Versions: []*jwt.AccountClaims{s.Dir.SystemClaims()}}
 	if s.Dir.Guest() { // the servers' JWT is the operator's business
 		e.next = s.Dir.SystemClaims()
 		return e, nil
 	}
-	if e.tokens, err = s.Servers.Held(s.Dir.SystemAccount()); err != nil {
+	if e.tokens, err = s.Servers.JWTsOf(s.Dir.SystemAccount()); err != nil {
 		return nil, err
 	}
 	if e.next, err = s.Dir.MergedSystem(e.tokens); err != nil {
@@ -51,7 +51,7 @@ func (s *Space) EditSystem() (e *SystemEdit, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("system account of a server: %w", err)
 		}
-		e.Held = append(e.Held, claims)
+		e.Versions = append(e.Versions, claims)
 	}
 	return e, nil
 }
@@ -69,7 +69,7 @@ func (s *Space) CheckSystem(e *SystemEdit) error {
 func (s *Space) WriteSystem(e *SystemEdit) error {
 	prefix := record.SystemRole(s.Name, "")
 	next := keydir.ScopesByRole(e.next, prefix)
-	if reflect.DeepEqual(next, keydir.ScopesByRole(e.Held[0], prefix)) {
+	if reflect.DeepEqual(next, keydir.ScopesByRole(e.Versions[0], prefix)) {
 		return nil
 	}
 	for _, key := range e.seeds {
@@ -79,7 +79,7 @@ func (s *Space) WriteSystem(e *SystemEdit) error {
 			return err
 		}
 	}
-	err := s.Update(func(r accounts.Record) error {
+	err := s.Update(func(r accounts.Locked) error {
 		return r.EditSystem(e.tokens, func(c *jwt.AccountClaims) {
 			for _, scope := range keydir.ScopesByRole(c, prefix) {
 				c.SigningKeys.Remove(scope.Key)
@@ -100,7 +100,7 @@ func (s *Space) ApplySystem(e *SystemEdit) error {
 	if err := s.WriteSystem(e); err != nil {
 		return err
 	}
-	return s.Servers.convergeSystem()
+	return s.Servers.pushAndVerifySystem()
 }
 
 // SystemKeys plans one scoped key for each of a policy's profiles in the system account, and the removal of the space's other system keys.
@@ -115,7 +115,7 @@ func (s *Space) SystemKeys(rekeyed ...string) (*SystemEdit, error) {
 		return e, s.CheckNoSystemProfile()
 	}
 	gone := map[string]bool{}
-	for _, held := range e.Held {
+	for _, held := range e.Versions {
 		for role, scope := range keydir.ScopesByRole(held, prefix) {
 			gone[role] = true
 			e.next.SigningKeys.Remove(scope.Key)
@@ -144,9 +144,9 @@ func (s *Space) PlanSystemPush(e *SystemEdit, more jwt.RevocationList) error {
 		return nil
 	}
 	keydir.KeepRevocations(e.next, map[string]jwt.RevocationList{e.next.Subject: more})
-	versions := e.Held[1:]
+	versions := e.Versions[1:]
 	if len(more) > 0 || slices.Contains(e.tokens, s.Dir.System().JWT) {
-		versions = e.Held
+		versions = e.Versions
 	}
 	var diff []string
 	for _, user := range sorted.Keys(e.next.Revocations) {
@@ -177,7 +177,7 @@ func (s *Space) planSystemKey(e *SystemEdit, p *contract.Profile, rekey bool) er
 		return exit.Refused(fmt.Errorf("profile %s is in the system account, so it must fit a scoped key: %w", p.Name, err), "")
 	}
 	role, action := record.SystemRole(s.Name, p.Name), provision.Update
-	if old := keydir.ScopesByRole(e.Held[0], role)[role]; old != nil {
+	if old := keydir.ScopesByRole(e.Versions[0], role)[role]; old != nil {
 		k.Key = old.Key
 	}
 	usable, err := s.HasSeedOf(k)
@@ -185,7 +185,7 @@ func (s *Space) planSystemKey(e *SystemEdit, p *contract.Profile, rekey bool) er
 		return err
 	}
 	if !usable || rekey {
-		key, public, err := s.DrawScoped(p.Name)
+		key, public, err := s.NewScopedKey(p.Name)
 		if err != nil {
 			return err
 		}
@@ -193,7 +193,7 @@ func (s *Space) planSystemKey(e *SystemEdit, p *contract.Profile, rekey bool) er
 	}
 	scope := template.Scope(k.Key, role, "profile "+p.Name+" of "+s.Contract.Name, p)
 	e.next.SigningKeys.AddScopedSigner(scope)
-	for _, held := range e.Held {
+	for _, held := range e.Versions {
 		if !reflect.DeepEqual(keydir.ScopesByRole(held, role)[role], scope) {
 			e.Actions = append(e.Actions, SystemKeyAction(role, action, scopeDiff(held, scope)...))
 			break
@@ -214,9 +214,9 @@ func (s *Space) SignedBySystemKey(i keydir.Issued) bool {
 		return false
 	}
 	versions := []*jwt.AccountClaims{s.Dir.SystemClaims()}
-	if s.Servers.urgent {
+	if s.Servers.noWait {
 		if e, err := s.EditSystem(); err == nil { // the plan reports the error
-			versions = e.Held
+			versions = e.Versions
 		}
 	}
 	return slices.ContainsFunc(versions, func(c *jwt.AccountClaims) bool {

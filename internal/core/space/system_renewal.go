@@ -27,24 +27,24 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
 
-// Renewal renews the system credentials of a directory through its servers (docs/production.md#system-credentials). It needs no contract.
-type Renewal struct {
-	Env    *Env
-	Req    Request          // names the directory and its servers
+// renewal renews the system credentials of a directory through its servers (docs/production.md#system-credentials). It needs no contract.
+type renewal struct {
+	env    *Env
+	req    Request          // names the directory and its servers
 	broker *embedded.Server // if set, it is used instead of req.Server
 	locked *keydir.Dir      // the directory, if the caller has its lock
 	doctor string           // the profile whose credential gains HEALTHZ, or ""
-	Admits *jwt.UserClaims  // a system user whose signing key is added, or nil
-	urgent bool             // for a revocation, which waits for no lock
+	admits *jwt.UserClaims  // a system user whose signing key is added, or nil
+	noWait bool             // for a revocation, which waits for no lock
 }
 
 // RenewSystem renews the system credentials if they are due. A failure is only a warning: the credentials may still be valid, and an error
 // about an expired one comes from the command that needs it.
-func RenewSystem(env *Env, req Request) { Renewal{Env: env, Req: req}.ifDue() }
+func RenewSystem(env *Env, req Request) { renewal{env: env, req: req}.ifDue() }
 
 // AdmitSystemUser adds the key that has signed a system user to the system account, until that user expires.
 func AdmitSystemUser(env *Env, req Request, user *jwt.UserClaims) error {
-	return Renewal{Env: env, Req: req, Admits: user}.Run(true)
+	return renewal{env: env, req: req, admits: user}.run(true)
 }
 
 // RenewDoctor is RenewSystem. It also replaces a doctor's credential of an earlier release, which may not ask for HEALTHZ although the
@@ -61,7 +61,7 @@ func RenewDoctor(env *Env, req Request, ct *contract.Contract) {
 	}
 	held, p := credential.ClaimsIn(path), ct.Profiles[ct.Roles[contract.RoleDoctor]]
 	if held != nil && p != nil && len(held.Pub.Allow) > 0 && !(whoami.Login{May: &held.Permissions}).Allows(doctor.SubjectHealth) && asksHealth(ct, p) {
-		_ = Renewal{Env: env, Req: req, doctor: strings.TrimSuffix(filepath.Base(path), ".creds")}.Run(false)
+		_ = renewal{env: env, req: req, doctor: strings.TrimSuffix(filepath.Base(path), ".creds")}.run(false)
 	}
 }
 
@@ -85,7 +85,7 @@ func KeepSystem(env *Env, req Request, broker *embedded.Server) (stop func()) {
 	ctx, cancel := context.WithCancel(env.Context)
 	own.Context = ctx
 	attempt := func() time.Duration {
-		err := Renewal{Env: &own, Req: req, broker: broker}.Run(false)
+		err := renewal{env: &own, req: req, broker: broker}.run(false)
 		if err == nil {
 			warned = ""
 			return renewalInterval
@@ -105,9 +105,9 @@ func KeepSystem(env *Env, req Request, broker *embedded.Server) (stop func()) {
 	return func() { cancel(); <-stopped }
 }
 
-func (r Renewal) ifDue() {
-	if err := r.Run(false); err != nil && !connect.Unreachable(connect.Cause(err)) { // the command reports a missing server itself
-		r.Env.warnUnrenewed(err)
+func (r renewal) ifDue() {
+	if err := r.run(false); err != nil && !connect.Unreachable(connect.Cause(err)) { // the command reports a missing server itself
+		r.env.warnUnrenewed(err)
 	}
 }
 
@@ -115,49 +115,49 @@ func (e *Env) warnUnrenewed(err error) {
 	fmt.Fprintf(e.Notes, "cotalctl: warning: the system credentials are not renewed: %s\n", err)
 }
 
-// Run renews what is due. refused means that a server has refused a system credential, or would: it lacks a key of the system account.
-func (r Renewal) Run(refused bool) (err error) {
+// run renews what is due. refused means that a server has refused a system credential, or would: it lacks a key of the system account.
+func (r renewal) run(refused bool) (err error) {
 	d := r.locked
 	if d == nil {
-		if d, err = record.OpenIfMade(r.Req.Dir); d == nil {
+		if d, err = record.OpenIfMade(r.req.Dir); d == nil {
 			return err
 		}
 	}
 	creds, rescue := r.due(d)
-	if r.Req.PlanOnly || !creds && !refused && (!rescue || r.Req.Detached) { // a detached run could not keep the result
+	if r.req.PlanOnly || !creds && !refused && (!rescue || r.req.Detached) { // a detached run could not keep the result
 		return nil
 	}
 	if r.locked != nil {
 		err = r.underLock(d, refused)
 	} else {
-		wait := r.Req.Timeout
-		if r.urgent { // the lock's holder has renewed them
+		wait := r.req.Timeout
+		if r.noWait { // the lock's holder has renewed them
 			wait = 0
 		}
-		err = Edit(r.Env, d.Path(), wait, func(d *keydir.Dir) error { return r.underLock(d, refused) })
+		err = Edit(r.env, d.Path(), wait, func(d *keydir.Dir) error { return r.underLock(d, refused) })
 	}
-	if !refused && (!creds || r.urgent && errors.Is(err, keydir.ErrLocked)) {
+	if !refused && (!creds || r.noWait && errors.Is(err, keydir.ErrLocked)) {
 		return nil // some resolvers take no pushes, and until creds/ is due the rescue credential is not missed
 	}
 	return err
 }
 
-func (r Renewal) due(d *keydir.Dir) (creds, rescue bool) {
+func (r renewal) due(d *keydir.Dir) (creds, rescue bool) {
 	if r.doctor != "" {
 		keydir.Widen(d, r.doctor, doctor.SubjectHealth)
 	}
-	keydir.Admit(d, r.Admits)
-	return d.SystemDue(r.Env.Now())
+	keydir.Admit(d, r.admits)
+	return d.SystemDue(r.env.Now())
 }
 
-func (r Renewal) underLock(d *keydir.Dir, refused bool) (err error) {
+func (r renewal) underLock(d *keydir.Dir, refused bool) (err error) {
 	if creds, rescue := r.due(d); !creds && !rescue && !refused { // another process was faster
 		return nil
 	}
 	if d.Guest() {
-		return d.RenewGuest(r.Env.Now(), r.Env.Rand)
+		return d.RenewGuest(r.env.Now(), r.env.Rand)
 	}
-	to := NewDialer(r.Env, record.Loaded{Dir: d}, r.Req)
+	to := NewDialer(r.env, record.Loaded{Dir: d}, r.req)
 	link := &accounts.Link{Rescue: true}
 	if r.broker != nil {
 		link.Local = r.broker
@@ -167,16 +167,16 @@ func (r Renewal) underLock(d *keydir.Dir, refused bool) (err error) {
 		link.Listener = to.listener
 	}
 	defer link.Close()
-	w := WriterOf(r.Env, d, "", r.Req.Timeout)
+	w := WriterOf(r.env, d, "", r.req.Timeout)
 	w.Links = []*accounts.Link{link}
-	return w.Renew(r.Env.Context, r.Env.Rand)
+	return w.Renew(r.env.Context, r.env.Rand)
 }
 
 // connect tries each credential that may push the system account, and returns the first error if none is admitted.
-func (r Renewal) connect(to *Dialer) (*nats.Conn, error) {
+func (r renewal) connect(to *Dialer) (*nats.Conn, error) {
 	var first error
 	for _, file := range to.Dir.Rescuers() {
-		if _, _, err := connect.UnexpiredText(file.Path, file.Data, r.Env.Now()); err != nil {
+		if _, _, err := connect.UnexpiredText(file.Path, file.Data, r.env.Now()); err != nil {
 			first = cmp.Or(first, err)
 			continue
 		}
@@ -186,17 +186,17 @@ func (r Renewal) connect(to *Dialer) (*nats.Conn, error) {
 		}
 		first = cmp.Or(first, err)
 	}
-	if r.Req.Creds != "" {
-		return to.systemFile(r.Req.Creds)
+	if r.req.Creds != "" {
+		return to.systemFile(r.req.Creds)
 	}
 	return nil, cmp.Or(first, errors.New("the directory has no credential that may push the system account"))
 }
 
 // renewal returns one through the dialer's servers.
-func (d *Dialer) renewal() Renewal {
-	r := *cmp.Or(d.renews, &Renewal{Env: d.Env, Req: Request{Dir: d.Dir.Path(), Timeout: d.Timeout}})
-	r.Req.Server = d.Url
-	r.Req.Options = d.Opts
+func (d *Dialer) renewal() renewal {
+	r := *cmp.Or(d.renews, &renewal{env: d.Env, req: Request{Dir: d.Dir.Path(), Timeout: d.Timeout}})
+	r.req.Server = d.url
+	r.req.Options = d.opts
 	if d.renews != nil && d.Dir.Locked() {
 		r.locked = d.Dir
 	}
@@ -213,14 +213,14 @@ func (d *Dialer) SystemCreds(path string) (*nats.Conn, error) {
 	nc, err := d.systemFile(path)
 	refused := errors.Is(connect.Cause(err), nats.ErrAuthorization)
 	switch {
-	case refused && d.Dir.Guest() && r.Req.Creds != "":
-		return d.systemFile(r.Req.Creds)
-	case refused && d.Dir.Guest() && r.Req.operator != nil: // a plan, which has not added a new key
-		return d.Dial(0, r.Req.operator.Login...)
-	case refused && !d.Dir.Guest() && !r.Req.PlanOnly && r.broker == nil && r.Run(true) == nil:
+	case refused && d.Dir.Guest() && r.req.Creds != "":
+		return d.systemFile(r.req.Creds)
+	case refused && d.Dir.Guest() && r.req.operator != nil: // a plan, which has not added a new key
+		return d.Dial(0, r.req.operator.Login...)
+	case refused && !d.Dir.Guest() && !r.req.PlanOnly && r.broker == nil && r.run(true) == nil:
 		return d.systemFile(path)
 	case refused && r.broker == nil:
-		return nil, LostKey(d.Dir, d.Url, err)
+		return nil, LostKey(d.Dir, d.url, err)
 	case errors.Is(err, connect.ErrExpired):
 		return nil, ExpiredSystem(err, d.Dir.Path())
 	}

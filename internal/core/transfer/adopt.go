@@ -24,7 +24,7 @@ func Adopt(s *space.Space) (*space.Change, error) {
 	own, heldOf := map[string]*keydir.Account{}, map[string][]string{}
 	var outdated error
 	for _, name := range s.Topology.Accounts {
-		a, held, err := s.WithHeld(name)
+		a, held, err := s.AccountWithServerJWTs(name)
 		if err == nil {
 			err = s.Dir.CheckSigned(a, held) // CheckCurrent ignores the revisions of another operator
 		}
@@ -33,8 +33,8 @@ func Adopt(s *space.Space) (*space.Change, error) {
 		}
 		own[name], heldOf[name], outdated = a, held, cmp.Or(outdated, s.Dir.CheckCurrent(a, held))
 	}
-	if !errors.Is(outdated, keydir.ErrStale) {
-		return s.AccountChange(space.NewPlan(s.Name), s.Servers.Converge), outdated
+	if !errors.Is(outdated, keydir.ErrSuperseded) {
+		return s.AccountChange(space.NewPlan(s.Name), s.Servers.PushAndVerify), outdated
 	}
 	u, since := &space.AccountUpdate{Space: s, Edit: space.AccountEdit{Adopt: true}}, s.Env.Now()
 	var actions []provision.Action
@@ -57,7 +57,7 @@ func Adopt(s *space.Space) (*space.Change, error) {
 
 // adopt raises the revisions last, so that the directory is still stale after a kill.
 func adopt(u *space.AccountUpdate, since time.Time, gone []string) error {
-	if err := u.BeginGap(since); err != nil {
+	if err := u.BeginUnrecordedPeriod(since); err != nil {
 		return err
 	}
 	for _, name := range u.Topology.Accounts {

@@ -24,14 +24,14 @@ const passagePrefix = "shut."
 
 // takeOver merges in the changes that other programs made to an account on the servers. It returns the account and the servers' JWTs.
 func takeOver(s *space.Space, a *keydir.Account) (*keydir.Account, []string, error) {
-	s.Writer().Forget()
-	held, err := s.Servers.Held(a.Public)
+	s.Writer().DropReadings()
+	held, err := s.Servers.JWTsOf(a.Public)
 	if err != nil {
 		return nil, nil, err
 	}
-	err = s.Update(func(r accounts.Record) (err error) {
+	err = s.Update(func(r accounts.Locked) (err error) {
 		if a, err = s.Dir.Account(s.Name, a.Account); err == nil && a.HasNews(held) { // a revocation may have changed it
-			a, _, err = r.Ensure(accounts.DenialSpec(a, keydir.Denial{}, held, s.Env.Now()))
+			a, _, err = r.Ensure(accounts.RevocationSpec(a, keydir.RevocationSet{}, held, s.Env.Now()))
 		}
 		return err
 	})
@@ -63,7 +63,7 @@ func Block(s *space.Space) error {
 }
 
 func pushBlocked(s *space.Space, accountJWT string, held []string, p keydir.Passage, visitor nkeys.KeyPair) error {
-	return s.Servers.WithRemedy(s.Writer().Close(s.Env.Context, accountJWT, held, p, visitor))
+	return s.Servers.WithRemedy(s.Writer().Block(s.Env.Context, accountJWT, held, p, visitor))
 }
 
 // awaitEmpty waits until the accounts have no connections. Servers close them shortly after they accept the JWT.
@@ -116,8 +116,8 @@ func unblockAccounts(s *space.Space) error {
 			return err
 		}
 		var token string
-		err = s.Update(func(r accounts.Record) (err error) {
-			token, err = r.Supersede(a.Account, held)
+		err = s.Update(func(r accounts.Locked) (err error) {
+			token, err = r.Unblock(a.Account, held)
 			return err
 		})
 		if err == nil {

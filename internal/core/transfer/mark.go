@@ -10,7 +10,7 @@ import (
 
 // SetMigrating sets the Away mark of a space, or clears it if why is "". The caller holds the directory's lock.
 func SetMigrating(env *space.Env, d *keydir.Dir, name, why string) error {
-	return space.WriterOf(env, d, name, 0).Update(env.Context, func(accounts.Record) error {
+	return space.WriterOf(env, d, name, 0).Update(env.Context, func(accounts.Locked) error {
 		info, err := d.Space(name)
 		if err != nil {
 			return err

@@ -26,7 +26,7 @@ func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]str
 	}
 	keydir.NoteMaxPayload(bundle, s.Servers.MaxPayload())
 	to.PlanOnly, to.Away = true, true
-	there := space.NewSpace(s.Env, to.Request, space.ToRestore).Borrow(s.Name, s.Info, s.Contract, s.Topology)
+	there := space.NewSpace(s.Env, to.Request, space.ToRestore).WithContract(s.Name, s.Info, s.Contract, s.Topology)
 	defer there.Close()
 	i := &importer{Space: there, want: to, contents: contents{bundle, streams}, note: new(keydir.Restoring)}
 	if rec, err := record.Read(to.Dir, s.Name); err != nil {
@@ -34,7 +34,7 @@ func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]str
 	} else if rec.Contract != "" {
 		i.note.Before = &rec.SpaceInfo // the space exists there, so its streams have already reserved storage
 	}
-	twins := func() error { return keydir.CheckRestoredTwins(i.Dir, i.Name, sorted.Keys(bundle.Accounts)) }
+	twins := func() error { return keydir.CheckRestoredCaseCollisions(i.Dir, i.Name, sorted.Keys(bundle.Accounts)) }
 	unserved := func() error {
 		sameBroker := slices.ContainsFunc(sorted.Keys(ServerNames(s)), func(id string) bool { return ServerNames(there)[id] != "" })
 		if i.note.Before != nil || sameBroker { // the move drops an old copy, and refuses the other case

@@ -67,7 +67,7 @@ func Import(env *space.Env, req ImportRequest, r *backup.Reader) (*space.Change,
 	}
 	plan := i.plan()
 	return s.NewChange(plan, func() error {
-		if err := s.Begin(plan); err != nil {
+		if err := s.LogFitness(plan); err != nil {
 			return err
 		}
 		return i.apply()

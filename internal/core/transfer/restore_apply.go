@@ -85,7 +85,7 @@ func (i *importer) mark() error {
 func (i *importer) unpack() error {
 	if i.note.Before == nil {
 		for id, c := range i.claims() {
-			held, err := i.Servers.Held(c.Subject)
+			held, err := i.Servers.JWTsOf(c.Subject)
 			if err == nil {
 				err = pushBlocked(i.Space, i.Bundle.Accounts[id], held, passage, nil)
 			}
@@ -94,7 +94,7 @@ func (i *importer) unpack() error {
 			}
 		}
 	}
-	if err := i.Update(func(r accounts.Record) error { return r.Restore(i.Bundle, i.note) }); err != nil {
+	if err := i.Update(func(r accounts.Locked) error { return r.Restore(i.Bundle, i.note) }); err != nil {
 		return err
 	}
 	if i.note.Before != nil {
@@ -255,7 +255,7 @@ func giveUp(s *space.Space, note *keydir.Restoring) error {
 		}
 	}
 	if note.Before == nil {
-		return s.Update(func(accounts.Record) error { return s.Dir.DropUnpacked(s.Name, note) })
+		return s.Update(func(accounts.Locked) error { return s.Dir.DropUnpacked(s.Name, note) })
 	}
 	if note.Before.Away == "" {
 		if err := unblockAccounts(s); err != nil {

@@ -80,7 +80,7 @@ func (i *importer) checkSystemKeys() error {
 	}
 	for _, p := range sorted.Values(i.Contract.Profiles) {
 		role := record.SystemRole(i.Name, p.Name)
-		if record.HasSystemKey(i.Contract, i.Topology, p) && keydir.ScopesByRole(e.Held[0], role)[role] == nil {
+		if record.HasSystemKey(i.Contract, i.Topology, p) && keydir.ScopesByRole(e.Versions[0], role)[role] == nil {
 			e.Actions = append(e.Actions, space.SystemKeyAction(role, provision.Create))
 			fmt.Fprintf(i.Env.Notes, "cotalctl: warning: no backup has the system account, so the users of profile %s need new credentials; "+
 				"afterwards, mint them again\n", p.Name)

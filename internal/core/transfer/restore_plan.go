@@ -38,7 +38,7 @@ func (i *importer) checkDirectory() error {
 	if i.Dir == nil {
 		return nil
 	}
-	if err := keydir.CheckRestoredTwins(i.Dir, i.Name, sorted.Keys(i.Bundle.Accounts)); err != nil {
+	if err := keydir.CheckRestoredCaseCollisions(i.Dir, i.Name, sorted.Keys(i.Bundle.Accounts)); err != nil {
 		return err
 	}
 	if err := i.checkOwners(); err != nil {
@@ -137,14 +137,14 @@ func (i *importer) checkAccounts() error {
 	}
 	known := false
 	for id, c := range i.claims() {
-		held, err := i.Servers.Held(c.Subject)
+		held, err := i.Servers.JWTsOf(c.Subject)
 		if err == nil && i.note.Before != nil {
 			err = i.checkNewest(id, c, held)
 		}
 		if err != nil {
 			return err
 		}
-		if i.note.Before == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && !keydir.IsShut(token) }) {
+		if i.note.Before == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && !keydir.BlocksConnections(token) }) {
 			return exit.Refused(fmt.Errorf("account %s (%s) is on the servers but not in %s", c.Name, c.Subject, show.Path(i.Request.Dir)),
 				"name the directory that has it with --dir")
 		}
@@ -169,7 +169,7 @@ func (i *importer) checkNewest(id string, c *jwt.AccountClaims, held []string) (
 			return err
 		}
 	}
-	news := slices.DeleteFunc(slices.Clone(held), keydir.IsShut)
+	news := slices.DeleteFunc(slices.Clone(held), keydir.BlocksConnections)
 	if own, err := i.Dir.Account(i.Name, id); err == nil {
 		news = slices.DeleteFunc(news, func(token string) bool { return i.Dir.CheckCurrent(own, []string{token}) == nil })
 	}
@@ -246,7 +246,7 @@ func (i *importer) checkPushes() error {
 		return err
 	}
 	v := &i.Servers
-	if _, err := v.Held(i.Dir.SystemAccount()); err != nil {
+	if _, err := v.JWTsOf(i.Dir.SystemAccount()); err != nil {
 		return err
 	}
 	if v.Home.TakesNoPush() {

@@ -18,9 +18,9 @@ import (
 
 // noteLockouts prints the steps that are left to the operator, because the plane cannot repeat an operation as it was.
 func (i *importer) noteLockouts() error {
-	all, err := keydir.Lockouts(i.Request.Dir, i.Name)
+	all, err := keydir.KVRevocations(i.Request.Dir, i.Name)
 	var steps []string
-	for _, l := range keydir.LockoutsSince(all, keydir.ByPlane, i.backup.Manifest.Began) {
+	for _, l := range keydir.KVRevocationsSince(all, keydir.ByPlane, i.backup.Manifest.Began) {
 		if l.Step != "" {
 			steps = append(steps, l.Step)
 		}
@@ -34,25 +34,25 @@ func (i *importer) noteLockouts() error {
 // repeatLockouts revokes the logins again that were revoked after the backup. A plane does the rest of its operations at its next start.
 func (i *importer) repeatLockouts() error {
 	began := i.backup.Manifest.Began
-	all, err := keydir.Lockouts(i.Dir.Path(), i.Name)
+	all, err := keydir.KVRevocations(i.Dir.Path(), i.Name)
 	if err != nil {
 		return err
 	}
-	entries := slice.Group(keydir.LockoutsSince(all, keydir.RevokedEntry, began), func(l keydir.Lockout) string { return l.Account })
+	entries := slice.Group(keydir.KVRevocationsSince(all, keydir.RevokedEntry, began), func(l keydir.KVRevocation) string { return l.Account })
 	for _, account := range sorted.Keys(entries) {
 		if err := i.revokeEntries(account, entries[account]); err != nil {
 			return err
 		}
 	}
-	n := len(keydir.LockoutsSince(all, keydir.ByPlane, began))
+	n := len(keydir.KVRevocationsSince(all, keydir.ByPlane, began))
 	if n == 0 {
 		return nil
 	}
 	fmt.Fprintf(i.Env.Notes, "cotalctl: note: the plane repeats %s from after the backup when it starts\n", textfmt.Count(n, "revocation"))
-	return keydir.AddLockout(i.Dir.Path(), i.Name, keydir.Lockout{At: began, Kind: keydir.Restored})
+	return keydir.AddKVRevocation(i.Dir.Path(), i.Name, keydir.KVRevocation{At: began, Kind: keydir.Restored})
 }
 
-func (i *importer) revokeEntries(account string, entries []keydir.Lockout) error {
+func (i *importer) revokeEntries(account string, entries []keydir.KVRevocation) error {
 	a, err := i.Dir.Account(i.Name, account)
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (i *importer) settleCredentials() error {
 		if i.note.Keep && !i.note.Partial && !i.Info.Plane {
 			return nil
 		}
-		return i.BeginGap(i.backup.Manifest.Began)
+		return i.BeginUnrecordedPeriod(i.backup.Manifest.Began)
 	}
 	now := i.Env.Now()
 	specs := slice.Map(i.Topology.Accounts, func(name string) keydir.AccountSpec {
@@ -107,5 +107,5 @@ func (i *importer) settleCredentials() error {
 	if i.Info.Callout && !i.Info.Plane {
 		fmt.Fprintln(i.Env.Notes, "cotalctl: note: the callout admits nobody until you run cotalctl callout provision, and restart it")
 	}
-	return i.EndGap(true)
+	return i.EndUnrecordedPeriod(true)
 }

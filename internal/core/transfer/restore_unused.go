@@ -87,7 +87,7 @@ func (i *importer) isCopy() bool { return i.note.Before != nil && (i.note.Partia
 func (i *importer) isLockedOut() (bool, error) {
 	own, err := i.Writer().InOrder()
 	for _, a := range own {
-		held, err := i.Servers.Held(a.Public)
+		held, err := i.Servers.JWTsOf(a.Public)
 		if err != nil {
 			return false, err
 		}

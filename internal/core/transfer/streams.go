@@ -144,7 +144,7 @@ func streamsOf(s *space.Space, a *keydir.Account, subjects []string, streams []s
 	for _, stream := range streams {
 		work += stream.Work()
 	}
-	held, err := s.Servers.Held(a.Public)
+	held, err := s.Servers.JWTsOf(a.Public)
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +159,7 @@ func streamsOf(s *space.Space, a *keydir.Account, subjects []string, streams []s
 	c.Sub.Allow.Add(connect.OwnInbox(public)+".>", snapshot.Delivery)
 	client := &snapshot.Client{Timeout: retry.Limit(s.Env.Context, s.Request.Timeout)}
 	var key nkeys.KeyPair
-	if slices.ContainsFunc(held, keydir.IsShut) {
+	if slices.ContainsFunc(held, keydir.BlocksConnections) {
 		client.Prefix = passagePrefix
 		key, err = visit(s, a, held, streams, subjects, time.Unix(c.Expires, 0))
 	} else {
@@ -195,7 +195,7 @@ func visit(s *space.Space, a *keydir.Account, held []string, streams []snapshot.
 			return nil, err
 		}
 	}
-	key, err := s.Writer().Visit(s.Env.Context, a, p, passagePrefix, until, s.Env.Rand)
+	key, err := s.Writer().PushRestoreAccount(s.Env.Context, a, p, passagePrefix, until, s.Env.Rand)
 	if err != nil || !slices.Contains(subjects, snapshot.Chunks) {
 		return key, s.Servers.WithRemedy(err)
 	}

@@ -204,8 +204,8 @@ func (s *Session) remember(ref login.Ref) {
 	}
 	bucket, _ := rows.Revocable(s.Rules, ref) // prepare has checked it
 	account := keydir.AccountID(s.Rules.Topology.Accounts, s.Rules.Reader.Account)
-	line := keydir.Lockout{At: s.Now(), Kind: keydir.RevokedEntry, Account: account, Bucket: bucket, Key: ref.Key}
-	write := func(dir string) error { return keydir.AddLockout(dir, s.Rules.Space, line) }
+	line := keydir.KVRevocation{At: s.Now(), Kind: keydir.RevokedEntry, Account: account, Bucket: bucket, Key: ref.Key}
+	write := func(dir string) error { return keydir.AddKVRevocation(dir, s.Rules.Space, line) }
 	if s.Later != nil {
 		s.Later(write)
 	} else if err := write(s.Dir); err != nil {

@@ -151,7 +151,7 @@ func (l *loader) contract(name source.Node, o Options) error {
 	if o.Provisioned && o.Contract == "" {
 		r.Files = append(r.Files, record.Files(rec)...)
 		if filepath.IsAbs(rec.Contract) {
-			if o.Contract, err = record.InForce(rec); err != nil {
+			if o.Contract, err = record.ProvisionedContract(rec); err != nil {
 				return err
 			}
 		}

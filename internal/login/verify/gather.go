@@ -98,7 +98,7 @@ func gather(ctx context.Context, nc *nats.Conn, req Request) (*facts, error) {
 func (s *facts) findServers(ctx context.Context, nc *nats.Conn) error {
 	s.link = &accounts.Link{Doctor: nc}
 	err := s.link.Count(ctx, nc.Opts.Timeout, time.Now)
-	if errors.Is(err, accounts.ErrNobody) {
+	if errors.Is(err, accounts.ErrNoResolver) {
 		return errors.New("the user is not in the system account")
 	} else if err != nil {
 		return err

@@ -156,8 +156,8 @@ func askBesideALeaf(t *testing.T, hub, leaf *natstest.Server, a *natstest.Accoun
 	link := &accounts.Link{Pusher: nc, Doctor: nc}
 	natstest.OK(t, link.Count(t.Context(), natstest.Patience, time.Now))
 	held := natstest.Must(link.Read(t.Context(), a.PublicKey()))(t)
-	if held.Only(a.JWT(t)) != confirms || (held.InForce[leaf.ID()] != "") != confirms {
-		t.Errorf("got %d JWTs from %d servers, and %v silent; want the leaf confirmed: %t", len(held.All()), len(held.InForce), held.Silent, confirms)
+	if held.Only(a.JWT(t)) != confirms || (held.Enforced[leaf.ID()] != "") != confirms {
+		t.Errorf("got %d JWTs from %d servers, and %v silent; want the leaf confirmed: %t", len(held.All()), len(held.Enforced), held.Silent, confirms)
 	}
 	snapshot := natstest.Must(doctor.Gather(t.Context(), nc, doctor.Options{Timeout: natstest.Patience,
 		Accounts: []doctor.Account{{Name: "large", Key: a.PublicKey()}}, Health: &doctor.HealthOptions{Survey: true}}))(t)

@@ -66,7 +66,7 @@ func (c Changer) drive(change *space.Change, repairs bool) error {
 			return err
 		}
 	}
-	if err := show(true, change.Told()...); err != nil || change.Missed == nil {
+	if err := show(true, change.Reached()...); err != nil || change.Missed == nil {
 		return err
 	}
 	return change.Missed()
@@ -125,7 +125,7 @@ func (c Changer) Revoke(env *space.Env, w *workspace.Workspace, req space.Reques
 	case err != nil || c.PlanOnly:
 		return err
 	case c.Offline:
-		return s.Unproven()
+		return s.MissedServers()
 	}
-	return cmp.Or(s.Unproven(), secrets.Prune(c.Context, req.Dir))
+	return cmp.Or(s.MissedServers(), secrets.Prune(c.Context, req.Dir))
 }

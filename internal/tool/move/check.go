@@ -62,7 +62,7 @@ func (m *Move) checkDirs() error {
 	} else if d == nil {
 		return record.NoDir(m.To.Dir, keydir.ErrNotMade)
 	}
-	if err := keydir.CheckTwins(m.To.Dir, m.name); err != nil {
+	if err := keydir.CheckCaseCollisions(m.To.Dir, m.name); err != nil {
 		return err
 	}
 	names, err := record.SpacesIn(m.To.Dir)

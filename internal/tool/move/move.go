@@ -132,7 +132,7 @@ func action(step, verb, does string) provision.Action {
 
 func (m *Move) change(apply func() error, actions ...provision.Action) *space.Change {
 	return &space.Change{Plan: &provision.Plan{Schema: provision.PlanSchema, Space: m.name, Actions: actions}, Apply: apply,
-		Told: func() []string { return m.told }}
+		Reached: func() []string { return m.told }}
 }
 
 // run runs the remaining steps.

@@ -116,7 +116,7 @@ func (s *Session) unrecorded(result, err error) error {
 
 // isDenial reports whether a file of the state is a deferred denial.
 func isDenial(name string) bool {
-	is, _ := path.Match(path.Join(Dir, "spaces", "*", keydir.DenialsFolder, "*.json"), name) // the pattern is valid
+	is, _ := path.Match(path.Join(Dir, "spaces", "*", keydir.WaitingFolder, "*.json"), name) // the pattern is valid
 	return is
 }
 

@@ -50,7 +50,7 @@ func stateInMemory(t *testing.T) func(Access) *client {
 // No later save reads the folder again, so the save that meets the denial must itself store it.
 func TestLastSaveKeepsTheDenialOfAnotherRun(t *testing.T) {
 	open := stateInMemory(t)
-	denial := path.Join(Dir, "spaces", "shop", keydir.DenialsFolder, "alice.json")
+	denial := path.Join(Dir, "spaces", "shop", keydir.WaitingFolder, "alice.json")
 	revoke := func(_ context.Context, s *Session) error {
 		must.OK(os.MkdirAll(s.Path(path.Dir(denial)), 0o700))
 		return os.WriteFile(s.Path(denial), []byte("{}"), 0o600)

@@ -50,7 +50,7 @@ func (r *batchRun) carryOut(l *batchLine, change *space.Change, err error) (chan
 		return false, err
 	}
 	if !r.Plan {
-		l.result.Servers = append([]string{}, change.Told()...)
+		l.result.Servers = append([]string{}, change.Reached()...)
 	}
 	return change.Plan.Pending() > 0, nil
 }
@@ -240,11 +240,11 @@ func (r *batchRun) revoke(lines []*batchLine, account string) {
 		if r.Plan {
 			return nil
 		}
-		servers = append([]string{}, change.Told()...)
+		servers = append([]string{}, change.Reached()...)
 		if r.Offline {
-			return s.Unproven()
+			return s.MissedServers()
 		}
-		return cmp.Or(s.Unproven(), secrets.Prune(r.app.Ctx, r.Dir))
+		return cmp.Or(s.MissedServers(), secrets.Prune(r.app.Ctx, r.Dir))
 	})
 	for i, l := range lines {
 		l.result.Servers = servers

@@ -103,7 +103,7 @@ func (r *rollout) proveInForce(what, command string) error {
 	reload := "put the output of " + r.store.nsc("generate config --mem-resolver") + " into its configuration, reload it, and " + again
 	notInForce := fmt.Errorf("the store has the %s, but it is not applied on %s", what, strings.Join(lacking, ", "))
 	switch {
-	case len(lacking) > 0 && errors.Is(r.pushErr, accounts.ErrNobody):
+	case len(lacking) > 0 && errors.Is(r.pushErr, accounts.ErrNoResolver):
 		return exit.Refused(notInForce, "only a resolver of type full or cache takes a push; with resolver: MEMORY, "+reload)
 	case len(lacking) > 0 && r.pushErr != nil:
 		return exit.Refused(fmt.Errorf("%w: %s", notInForce, r.pushErr.Error()), "see the server's log; if it has resolver: MEMORY, "+reload)

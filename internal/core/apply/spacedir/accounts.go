@@ -22,12 +22,12 @@ func (r *Rollout) planAccounts() error {
 	if err := s.InspectAccounts(); err != nil {
 		return err
 	}
-	if err := s.CatchUp(s.Servers.Converge); err != nil { // only what is on record: the plan is not confirmed yet
+	if err := s.CatchUp(s.Servers.PushAndVerify); err != nil { // only what is on record: the plan is not confirmed yet
 		return err
 	}
 	for i := range s.Accounts {
 		acc := &s.Accounts[i]
-		if acc.Had == nil || !s.Provisioned() {
+		if acc.Stored == nil || !s.Provisioned() {
 			continue
 		}
 		held := r.heldClaims(acc)
@@ -35,15 +35,15 @@ func (r *Rollout) planAccounts() error {
 			return err
 		}
 		label := s.AccountLabel(acc.Name)
-		if warning := keydir.RevocationsWarning(s.Dir, acc.Had, acc.Spec.MaxJWT); warning != "" {
+		if warning := keydir.RevocationsWarning(s.Dir, acc.Stored, acc.Spec.MaxJWT); warning != "" {
 			r.plan.Warn(apply.Note, apply.KindAccount, label, warning)
 		}
 		rest := slices.DeleteFunc(slices.Clone(acc.Diff), func(line string) bool {
 			return strings.HasPrefix(line, "signing_keys") || strings.HasPrefix(line, "revocations")
 		})
-		if acc.Stale && len(rest) > 0 {
+		if acc.NotPushed && len(rest) > 0 {
 			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(rest))
-		} else if (acc.Change != keydir.None || acc.Stale) && !r.plan.Pending() {
+		} else if (acc.Change != keydir.None || acc.NotPushed) && !r.plan.Pending() {
 			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(s.AccountActions(acc)[0].Diff))
 		}
 		if slices.ContainsFunc(acc.Kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {
@@ -94,13 +94,13 @@ func (r *Rollout) heldClaims(acc *space.AccountState) []*jwt.AccountClaims {
 		if err == nil {
 			out = append(out, claims)
 		}
-		if err != nil || claims.IssuedAt < acc.Had.Claims.IssuedAt {
+		if err != nil || claims.IssuedAt < acc.Stored.Claims.IssuedAt {
 			r.plan.Warn(apply.Repair, apply.KindAccount, r.s.AccountLabel(acc.Name),
 				"a server does not have the policy as last applied, so the account needs a push")
 			continue
 		}
 		for _, k := range r.s.PartsOf(acc.Name).Scoped {
-			r.planner.NoteDrift(k.Profile, jwtplan.ScopeIn(acc.Had.Claims, k.Key), jwtplan.ScopeIn(claims, k.Key))
+			r.planner.NoteDrift(k.Profile, jwtplan.ScopeIn(acc.Stored.Claims, k.Key), jwtplan.ScopeIn(claims, k.Key))
 		}
 	}
 	return out
@@ -111,7 +111,7 @@ func (r *Rollout) planScopes(acc *space.AccountState, held []*jwt.AccountClaims)
 	changed := map[string]string{} // profiles, by key
 	scopes := map[string]jwtplan.Rescoped{}
 	for _, k := range r.s.PartsOf(acc.Name).Scoped {
-		had := jwtplan.ScopeIn(acc.Had.Claims, k.Key)
+		had := jwtplan.ScopeIn(acc.Stored.Claims, k.Key)
 		if had == nil {
 			continue
 		}
@@ -127,9 +127,9 @@ func (r *Rollout) planScopes(acc *space.AccountState, held []*jwt.AccountClaims)
 			}
 		}
 	}
-	r.planner.NoteSubscriptions(r.s.Servers.Set.Links(), r.s.AccountLabel(acc.Name), acc.Had.Claims, scopes)
+	r.planner.NoteSubscriptions(r.s.Servers.Set.Links(), r.s.AccountLabel(acc.Name), acc.Stored.Claims, scopes)
 	if len(r.s.Servers.Examined()) == 0 {
 		return nil
 	}
-	return r.planner.NoteConnected(changed, func() ([]keydir.Issued, error) { return r.s.ConnectedUsers(acc.Had) })
+	return r.planner.NoteConnected(changed, func() ([]keydir.Issued, error) { return r.s.ConnectedUsers(acc.Stored) })
 }

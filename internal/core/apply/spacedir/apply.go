@@ -64,7 +64,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 	s := space.NewSpace(env, asked, space.ToApply)
 	s.Contract = req.Policy
 	s.Topology, _ = s.Contract.Topology("")
-	if err := keydir.CheckTwins(t.Dir, s.Name, s.Topology.Accounts[1:]...); err != nil {
+	if err := keydir.CheckCaseCollisions(t.Dir, s.Name, s.Topology.Accounts[1:]...); err != nil {
 		return nil, err
 	}
 	where := show.Path(t.Dir)
@@ -183,7 +183,7 @@ func (r *Rollout) checkHistory() error {
 	if !s.Provisioned() {
 		return nil
 	}
-	if err := s.CheckCurrent(); errors.Is(err, keydir.ErrStale) { // planAccounts reports other errors
+	if err := s.CheckCurrent(); errors.Is(err, keydir.ErrSuperseded) { // planAccounts reports other errors
 		return err
 	}
 	gap, err := s.Dir.Gap(s.Name)
@@ -240,15 +240,15 @@ func (r *Rollout) Apply() error {
 	policy := func() error { return r.state.Record(r.req) }
 	system := func() error { return s.WriteSystem(r.system) }
 	err := target.InTurn(r.planner.PrepareOut, s.Servers.Fitness.Record, begin, r.writeRoster, r.renameMinted, r.writeAccounts, r.writeKeys, policy,
-		s.WriteRecord, s.WriteConfig, s.Servers.Record, system, s.Servers.Converge, r.issueUsers, r.stores.Apply)
+		s.WriteRecord, s.WriteConfig, s.Servers.Record, system, s.Servers.PushAndVerify, r.issueUsers, r.stores.Apply)
 	r.plan.Applied = err == nil
 	return err
 }
 
 func (r *Rollout) writeAccounts() error {
 	s := r.s
-	users := slice.Map(s.Edit.Outdated, func(i keydir.Issued) string { return i.User })
-	if err := s.Update(func(accounts.Record) error { return s.Dir.RecordRevoked(s.Name, users, s.Edit.Outdated, s.Env.Now()) }); err != nil {
+	users := slice.Map(s.Edit.Revoked, func(i keydir.Issued) string { return i.User })
+	if err := s.Update(func(accounts.Locked) error { return s.Dir.RecordRevoked(s.Name, users, s.Edit.Revoked, s.Env.Now()) }); err != nil {
 		return err
 	}
 	if len(r.planner.Orders)+len(users)+len(r.planner.Diff) > 0 {
@@ -278,12 +278,12 @@ func (r *Rollout) writeKeys() error {
 func (r *Rollout) Conclude() error {
 	s := r.s
 	if !s.Request.PlanOnly {
-		if err := target.InTurn(s.Servers.Converge, s.Servers.Record, s.Servers.CheckAdmitted); err != nil {
+		if err := target.InTurn(s.Servers.PushAndVerify, s.Servers.Record, s.Servers.CheckAdmitted); err != nil {
 			return err
 		}
 	}
-	r.plan.Servers = append(r.plan.Servers, s.Servers.Told()...)
-	if err := s.Unproven(); err != nil {
+	r.plan.Servers = append(r.plan.Servers, s.Servers.Reached()...)
+	if err := s.MissedServers(); err != nil {
 		return err
 	}
 	r.plan.Counted = len(s.Servers.Examined()) > 0

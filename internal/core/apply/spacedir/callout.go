@@ -113,7 +113,7 @@ func (r *calloutRollout) planAccounts() error {
 			r.plan.Change("+ account %s: holds only the service and the sentinel", name)
 		case acc.Change == keydir.Update:
 			r.plan.Change("~ account %s: trusts the service's current keys", name)
-		case acc.Stale:
+		case acc.NotPushed:
 			r.plan.Change("~ account %s: needs a push", name)
 		}
 		r.Accounts = append(r.Accounts, acc)
@@ -154,12 +154,12 @@ func (r *calloutRollout) Apply() error {
 // Conclude implements calloutsetup.Rollout.
 func (r *calloutRollout) Conclude() error {
 	if !r.Request.PlanOnly {
-		if err := target.InTurn(r.Servers.Converge, r.Servers.Record); err != nil {
+		if err := target.InTurn(r.Servers.PushAndVerify, r.Servers.Record); err != nil {
 			return err
 		}
 	}
-	r.plan.Servers = append(r.plan.Servers, r.Servers.Told()...)
-	return r.Unproven()
+	r.plan.Servers = append(r.plan.Servers, r.Servers.Reached()...)
+	return r.MissedServers()
 }
 
 func (r *calloutRollout) planAdmin() (err error) {

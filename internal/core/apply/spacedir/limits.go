@@ -31,7 +31,7 @@ func (r *Rollout) planLimits() error {
 		held := inForce(&acc)
 		for key, limit := range r.s.Topology.Limits[acc.Name] {
 			was := *jwtplan.LimitIn(held, key)
-			if acc.Had != nil && (was < 0 || limit.Value < was) {
+			if acc.Stored != nil && (was < 0 || limit.Value < was) {
 				r.plan.Warn(apply.Note, apply.KindAccount, acc.Name, "the limit on "+key+" is lowered: "+whenLowered[key])
 			}
 			total[key] = contract.Sum(total[key], max(was, limit.Value)) // an account that gives up room may be pushed last

@@ -31,7 +31,7 @@ func (r *Rollout) planProfiles() error {
 	p.Usable = s.HasSeedOf
 	p.OwnSystemKeys = true
 	p.NewKey = func(profile string) (string, error) {
-		key, public, err := s.DrawScoped(profile)
+		key, public, err := s.NewScopedKey(profile)
 		if err == nil {
 			r.newKeys = append(r.newKeys, key)
 		}
@@ -100,7 +100,7 @@ func (r *Rollout) planUsers() error {
 		return err
 	}
 	err := r.planner.PlanUsers()
-	r.s.Edit.Outdated = r.planner.Revoke
+	r.s.Edit.Revoked = r.planner.Revoke
 	return err
 }
 
@@ -114,7 +114,7 @@ func (r *Rollout) readRoster() (err error) {
 		return err
 	}
 	for _, acc := range sorted.Values(p.Accounts) {
-		held, err := s.Servers.Held(acc.Claims.Subject)
+		held, err := s.Servers.JWTsOf(acc.Claims.Subject)
 		if err != nil {
 			return err
 		}
@@ -170,7 +170,7 @@ func (r *Rollout) issueUsers() error {
 // writeRoster keeps the revocations that were made since the plan. A new credential would undo one, so it is not handed out.
 func (r *Rollout) writeRoster() error {
 	s, p := r.s, r.planner
-	return s.Update(func(accounts.Record) error {
+	return s.Update(func(accounts.Locked) error {
 		now, err := s.Dir.Roster(s.Name)
 		if err != nil {
 			return err

@@ -265,7 +265,7 @@ func (r Request) directory() (*keydir.Dir, error) {
 	if r.Creds == "" {
 		return nil, nil
 	}
-	f, err := record.ReadHeld(r.Creds, show.Path(r.Creds))
+	f, err := record.ReadCredsFile(r.Creds, show.Path(r.Creds))
 	if err != nil || f.Parsed == nil || f.Parsed.Claims.IssuerAccount != d.SystemAccount() {
 		return nil, err
 	}

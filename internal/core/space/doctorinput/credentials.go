@@ -16,12 +16,12 @@ import (
 // credentials reads the credential files in dir, and the file more if it is named. d is nil without a space directory; the valid signing
 // keys are then unknown.
 func credentials(dir string, d *keydir.Dir, accounts []*keydir.Account, more string) ([]doctor.Credential, error) {
-	files, err := record.HeldFiles(dir)
+	files, err := record.CredsFiles(dir)
 	if err != nil {
 		return nil, err
 	}
 	if more != "" {
-		f, err := record.ReadHeld(more, show.Path(more))
+		f, err := record.ReadCredsFile(more, show.Path(more))
 		if err != nil {
 			return nil, err
 		}

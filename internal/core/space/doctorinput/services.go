@@ -155,7 +155,7 @@ func (r *Rounds) sentinel(s *doctor.Snapshot, account string) []doctor.Service {
 	}
 	const renew = "run cotalctl callout provision again, as it was set up, and give all clients the new " + calloutkeys.SentinelFile
 	path := filepath.Join("callout", calloutkeys.SentinelFile) // where callout provision writes it by default
-	file, err := record.ReadHeld(path, path)
+	file, err := record.ReadCredsFile(path, path)
 	switch {
 	case err != nil || file.Parsed == nil || file.Parsed.Claims.IssuerAccount != account:
 		return []doctor.Service{{Name: "sentinel", Status: doctor.Pass, Got: "not checked: the callout's account has revocations, and " + path +

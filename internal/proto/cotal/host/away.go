@@ -93,7 +93,7 @@ func (w Watch) WhileHere(ctx context.Context, serve func(ctx context.Context, sp
 		}()
 		err := serve(here, w.Space)
 		leave()
-		if away := <-left || errors.Is(err, record.ErrAway) || r.update(dir, w.Space, w.Log) == nil && r.Away != ""; !away || ctx.Err() != nil {
+		if away := <-left || errors.Is(err, record.ErrMigrating) || r.update(dir, w.Space, w.Log) == nil && r.Away != ""; !away || ctx.Err() != nil {
 			return err
 		} else if err != nil && !errors.Is(err, context.Canceled) {
 			w.Log.Warn("not released cleanly", "space", w.Space, "error", err)

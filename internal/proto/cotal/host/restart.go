@@ -24,7 +24,7 @@ func Restart(ctx context.Context, log *slog.Logger, serve func(ready func()) err
 		switch refusal, _ := errors.AsType[*exit.Error](err); {
 		case ctx.Err() != nil && ended != nil && !worked:
 			return nil
-		case ctx.Err() != nil || ended == nil || errors.Is(err, record.ErrAway) || errors.Is(err, claim.ErrDamaged):
+		case ctx.Err() != nil || ended == nil || errors.Is(err, record.ErrMigrating) || errors.Is(err, claim.ErrDamaged):
 			return err
 		case errors.Is(err, claim.ErrHeld): // another plane has replaced this one
 			return ended

@@ -21,35 +21,35 @@ func (s *Server) remember(d deferred, creds ...cotal.Credential) {
 	s.addLockouts(byPlane(d, ""), s.entriesOf(creds))
 }
 
-func byPlane(d deferred, step string) []keydir.Lockout {
+func byPlane(d deferred, step string) []keydir.KVRevocation {
 	operation, _ := json.Marshal(d) // cannot fail: strings and numbers
-	return []keydir.Lockout{{Kind: keydir.ByPlane, Operation: operation, Step: step}}
+	return []keydir.KVRevocation{{Kind: keydir.ByPlane, Operation: operation, Step: step}}
 }
 
 // entry returns the line that revokes an entry of the bucket auth or records.
-func (s *Server) entry(bucket, key string) keydir.Lockout {
+func (s *Server) entry(bucket, key string) keydir.KVRevocation {
 	account := keydir.AccountID(s.space.Topology.Accounts, s.issuing().rules.Reader.Account)
-	return keydir.Lockout{Kind: keydir.RevokedEntry, Account: account, Bucket: ep.Space(s.space.Name).Bucket(bucket), Key: key, Ledgered: true}
+	return keydir.KVRevocation{Kind: keydir.RevokedEntry, Account: account, Bucket: ep.Space(s.space.Name).Bucket(bucket), Key: key, Ledgered: true}
 }
 
-func (s *Server) entriesOf(creds []cotal.Credential) []keydir.Lockout {
-	return slice.Map(creds, func(c cotal.Credential) keydir.Lockout { return s.entry("auth", credentialKey(c)) })
+func (s *Server) entriesOf(creds []cotal.Credential) []keydir.KVRevocation {
+	return slice.Map(creds, func(c cotal.Credential) keydir.KVRevocation { return s.entry("auth", credentialKey(c)) })
 }
 
-func (s *Server) addLockouts(parts ...[]keydir.Lockout) {
+func (s *Server) addLockouts(parts ...[]keydir.KVRevocation) {
 	lines := slices.Concat(parts...)
 	now := s.config.Env.Now()
 	for at := range lines {
 		lines[at].At = now
 	}
-	if err := keydir.AddLockout(s.space.Dir.Path(), s.space.Name, lines...); err != nil {
+	if err := keydir.AddKVRevocation(s.space.Dir.Path(), s.space.Name, lines...); err != nil {
 		s.log.Error("a restore would undo this revocation", "operation", string(lines[0].Operation), "entry", lines[0].Key, "error", err)
 	}
 }
 
 // rememberSigner needs no operation of the plane, because every verifier reads the status.
 func (s *Server) rememberSigner(keyID string) {
-	s.addLockouts([]keydir.Lockout{s.entry("records", "signer."+keyID+".status")})
+	s.addLockouts([]keydir.KVRevocation{s.entry("records", "signer."+keyID+".status")})
 }
 
 // rememberHandle also freezes a source gate that the backup lacks, because a live handle has no other record.
@@ -58,7 +58,7 @@ func (s *Server) rememberHandle(h api.HandleName) {
 	gate := s.entry("auth", "srcgate."+name)
 	gate.State = "frozen"
 	gate.Ledgered = false
-	s.addLockouts(byPlane(deferred{Kind: revocation, Handle: h}, ""), []keydir.Lockout{gate, s.entry("records", "handle."+name+".status")})
+	s.addLockouts(byPlane(deferred{Kind: revocation, Handle: h}, ""), []keydir.KVRevocation{gate, s.entry("records", "handle."+name+".status")})
 }
 
 // rememberEnd records what an operation of the operator has begun to end: a lifecycle, or the epoch in before.
@@ -95,12 +95,12 @@ func barOf(h wire.Holder) cotal.Bar {
 
 // repeatLockouts defers the operations that a restore has undone. Their bars count before the first login.
 func (s *Server) repeatLockouts(context.Context) error {
-	all, err := keydir.Lockouts(s.space.Dir.Path(), s.space.Name)
-	var undone []keydir.Lockout
+	all, err := keydir.KVRevocations(s.space.Dir.Path(), s.space.Name)
+	var undone []keydir.KVRevocation
 	for at, l := range all {
 		switch l.Kind {
 		case keydir.Restored:
-			undone = append(undone, keydir.LockoutsSince(all[:at], keydir.ByPlane, l.At)...)
+			undone = append(undone, keydir.KVRevocationsSince(all[:at], keydir.ByPlane, l.At)...)
 		case keydir.Repeated:
 			undone = nil
 		}
@@ -117,7 +117,7 @@ func (s *Server) repeatLockouts(context.Context) error {
 	if err := s.editDeferred(func(all []deferred) []deferred { return append(all, operations...) }); err != nil {
 		return err
 	}
-	return keydir.AddLockout(s.space.Dir.Path(), s.space.Name, keydir.Lockout{At: s.config.Env.Now(), Kind: keydir.Repeated})
+	return keydir.AddKVRevocation(s.space.Dir.Path(), s.space.Name, keydir.KVRevocation{At: s.config.Env.Now(), Kind: keydir.Repeated})
 }
 
 // revokeForgotten revokes the files of a lifecycle that a restore has taken out of the ledger. The directory may still have their records.

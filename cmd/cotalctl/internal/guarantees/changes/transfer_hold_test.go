@@ -46,7 +46,7 @@ func transferRequest(subject string) func(string) bool {
 func transferOpens(line string) bool {
 	token := strings.TrimSpace(line)
 	claims, err := jwt.DecodeAccountClaims(token)
-	return err == nil && claims.Name == "shop" && !keydir.IsShut(token)
+	return err == nil && claims.Name == "shop" && !keydir.BlocksConnections(token)
 }
 
 // transferHeld is a run that waits for the target.

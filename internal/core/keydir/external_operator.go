@@ -30,8 +30,8 @@ type externalOperator struct {
 	Retired   []string `json:"retired,omitempty"`    // digests of the JWTs that servers may still have from before [ReplaceSigner]
 }
 
-// Host contains the JWTs and keys that a directory gets from an external operator.
-type Host struct {
+// ExternalOperator contains the JWTs and keys that a directory gets from an external operator.
+type ExternalOperator struct {
 	Operator  string        // the JWT that the servers trust
 	System    string        // the JWT of the system account, which lists SystemKey
 	Signer    nkeys.KeyPair // a key of the operator
@@ -64,8 +64,8 @@ func (d *Dir) readExternal() (g externalOperator, err error) {
 	return g, err
 }
 
-// EnsureGuest is like [Ensure], but creates the directory under an external operator.
-func EnsureGuest(ctx context.Context, path string, h Host, o Options) (d *Dir, made bool, err error) {
+// EnsureUnderOperator is like [Ensure], but creates the directory under an external operator.
+func EnsureUnderOperator(ctx context.Context, path string, h ExternalOperator, o Options) (d *Dir, made bool, err error) {
 	o.external = &h
 	return Ensure(ctx, path, o)
 }
@@ -87,7 +87,7 @@ func (d *Dir) makeExternal(o Options) error {
 }
 
 // Rejoin replaces the directory's signing key in an external operator's system account, and the credentials that the old key signed.
-func Rejoin(d *Dir, h Host, now time.Time, rand io.Reader) error {
+func Rejoin(d *Dir, h ExternalOperator, now time.Time, rand io.Reader) error {
 	old := d.GuestKey()
 	if err := d.writeExternal(h); err != nil {
 		return err
@@ -104,7 +104,7 @@ func Rejoin(d *Dir, h Host, now time.Time, rand io.Reader) error {
 	return d.DropSigningKey(old)
 }
 
-func (d *Dir) writeExternal(h Host) error {
+func (d *Dir) writeExternal(h ExternalOperator) error {
 	signer, errSigner := h.Signer.PublicKey()
 	systemKey, errSystem := h.SystemKey.PublicKey()
 	if err := errors.Join(errSigner, errSystem); err != nil {

@@ -9,9 +9,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 )
 
-// CheckTwins refuses a case collision: a new space or account whose path differs only by case from another path. accounts are ids, see [AccountID].
+// CheckCaseCollisions refuses a case collision: a new space or account whose path differs only by case from another path. accounts are ids, see [AccountID].
 // The directory need not exist.
-func CheckTwins(dir, space string, accounts ...string) error {
+func CheckCaseCollisions(dir, space string, accounts ...string) error {
 	return claimAccounts(new(files.Paths), dir, space, accounts...)
 }
 
@@ -24,18 +24,18 @@ func claimAccounts(paths *files.Paths, dir, space string, accounts ...string) er
 	return nil
 }
 
-// CheckRestoredTwins is like [CheckTwins] for the accounts of a backup. Case collisions within the backup are not new, so it refuses them only on a
+// CheckRestoredCaseCollisions is like [CheckCaseCollisions] for the accounts of a backup. Case collisions within the backup are not new, so it refuses them only on a
 // file system that ignores case.
-func CheckRestoredTwins(d *Dir, space string, accounts []string) error {
+func CheckRestoredCaseCollisions(d *Dir, space string, accounts []string) error {
 	ignoresCase, err := d.exists(strings.ToUpper(operatorFile))
 	if err != nil {
 		return err
 	}
 	if ignoresCase {
-		return CheckTwins(d.path, space, accounts...)
+		return CheckCaseCollisions(d.path, space, accounts...)
 	}
 	for _, id := range accounts {
-		if err := CheckTwins(d.path, space, id); err != nil {
+		if err := CheckCaseCollisions(d.path, space, id); err != nil {
 			return err
 		}
 	}

@@ -14,11 +14,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
-// DenialsFolder is the folder of a space for deferred revocation sets. A command defers its set if it cannot get the lock or the lease.
-const DenialsFolder = "denials"
+// WaitingFolder is the folder of a space for deferred revocation sets. A command defers its set if it cannot get the lock or the lease.
+const WaitingFolder = "denials"
 
-// Denial is a revocation set: users to revoke and signing keys to remove. Sets can be applied in any order, and more than once.
-type Denial struct {
+// RevocationSet is a revocation set: users to revoke and signing keys to remove. Sets can be applied in any order, and more than once.
+type RevocationSet struct {
 	Users   map[string]jwt.RevocationList `json:"users,omitempty"`   // by the account's public key
 	Signers map[string][]string           `json:"signers,omitempty"` // signing keys to remove, by the account's public key
 	Keys    []string                      `json:"keys,omitempty"`    // all users that the command named, even if they are revoked already
@@ -27,10 +27,10 @@ type Denial struct {
 	Log     string                        `json:"log,omitempty"`     // the log line, if the command could not write it
 }
 
-func revocationSetsRel(space string) string { return filepath.Join("spaces", space, DenialsFolder) }
+func revocationSetsRel(space string) string { return filepath.Join("spaces", space, WaitingFolder) }
 
-// Defer stores a revocation set for the next command that locks the accounts. It needs no lock, because each set has its own file.
-func Defer(d *Dir, space string, set Denial) error {
+// AddWaiting stores a revocation set for the next command that locks the accounts. It needs no lock, because each set has its own file.
+func AddWaiting(d *Dir, space string, set RevocationSet) error {
 	text, err := json.Marshal(set)
 	if err != nil {
 		return err
@@ -41,19 +41,19 @@ func Defer(d *Dir, space string, set Denial) error {
 	return files.Replace(d.join(filepath.Join(revocationSetsRel(space), digest(string(text))[:16]+".json")), text)
 }
 
-// HasDeferred reports whether a space has revocation sets that wait to be applied.
-func HasDeferred(d *Dir, space string) bool {
+// HasWaiting reports whether a space has revocation sets that wait to be applied.
+func HasWaiting(d *Dir, space string) bool {
 	names, err := d.list(revocationSetsRel(space))
 	return err != nil || slices.ContainsFunc(names, isRevocationSet)
 }
 
 func isRevocationSet(name string) bool { return strings.HasSuffix(name, ".json") && !source.Junk(name) }
 
-// TakeDeferred calls apply with each deferred revocation set of a space, and then removes the set's file.
-func TakeDeferred(d *Dir, space string, apply func(Denial) error) error {
+// TakeWaiting calls apply with each deferred revocation set of a space, and then removes the set's file.
+func TakeWaiting(d *Dir, space string, apply func(RevocationSet) error) error {
 	names, err := d.list(revocationSetsRel(space))
 	for _, name := range slice.Filter(names, isRevocationSet) {
-		var set Denial
+		var set RevocationSet
 		rel := filepath.Join(revocationSetsRel(space), name)
 		if _, err := d.readJSON(rel, &set); err != nil {
 			return exit.WithHint(err, "remove the file, and repeat the last revocations")
@@ -71,12 +71,12 @@ func TakeDeferred(d *Dir, space string, apply func(Denial) error) error {
 	return err
 }
 
-// DeferredLines returns the log lines of the deferred revocation sets. folder is the folder of a space.
-func DeferredLines(folder string) (lines [][]byte) {
-	entries, _ := source.ReadDir(filepath.Join(folder, DenialsFolder)) // the folder usually does not exist
+// WaitingLogLines returns the log lines of the deferred revocation sets. folder is the folder of a space.
+func WaitingLogLines(folder string) (lines [][]byte) {
+	entries, _ := source.ReadDir(filepath.Join(folder, WaitingFolder)) // the folder usually does not exist
 	for _, e := range entries {
-		var set Denial
-		text, _ := readRegular(filepath.Join(folder, DenialsFolder, e.Name()))
+		var set RevocationSet
+		text, _ := readRegular(filepath.Join(folder, WaitingFolder, e.Name()))
 		if isRevocationSet(e.Name()) && json.Unmarshal(text, &set) == nil {
 			lines = append(lines, []byte(set.Log))
 		}

@@ -46,7 +46,7 @@ type joining struct {
 	made *keydir.Dir // nil if the directory does not exist yet
 	link *accounts.Link
 
-	host     keydir.Host
+	host     keydir.ExternalOperator
 	operator *jwt.OperatorClaims
 	held     []string // the servers' JWTs of the system account
 	base     string   // the newest of them
@@ -212,7 +212,7 @@ func (j *joining) replaceSigner() error {
 			}
 			held = append(held, v.All()...)
 		}
-		resign := func(r accounts.Record) error { return r.Resign(j.host.Operator, j.host.Signer, held) }
+		resign := func(r accounts.Locked) error { return r.Resign(j.host.Operator, j.host.Signer, held) }
 		return WriterOf(j.Env, d, "", j.Request.Timeout).Update(j.Env.Context, resign)
 	})
 }
@@ -299,14 +299,14 @@ func (j *joining) addKey() error {
 func (j *joining) store() error {
 	if j.made != nil {
 		return Edit(j.Env, j.Request.Dir, j.Request.Timeout, func(d *keydir.Dir) error {
-			return WriterOf(j.Env, d, "", j.Request.Timeout).Update(j.Env.Context, func(accounts.Record) error {
+			return WriterOf(j.Env, d, "", j.Request.Timeout).Update(j.Env.Context, func(accounts.Locked) error {
 				return keydir.Rejoin(d, j.host, j.Env.Now(), j.Env.Rand)
 			})
 		})
 	}
 	ctx, cancel := context.WithTimeout(j.Env.Context, retry.Limit(j.Env.Context, j.Request.Timeout))
 	defer cancel()
-	_, made, err := keydir.EnsureGuest(ctx, j.Request.Dir, j.host, j.dirOptions())
+	_, made, err := keydir.EnsureUnderOperator(ctx, j.Request.Dir, j.host, j.dirOptions())
 	if err == nil && !made {
 		return exit.Failed(fmt.Errorf("another command has just made %s", show.Path(j.Request.Dir)), "run it again")
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
-// Lockout is a KV revocation: a revocation that is stored in a stream, where a restore would undo it. It is a line of a space's lockouts.jsonl.
-type Lockout struct {
+// KVRevocation is a KV revocation: a revocation that is stored in a stream, where a restore would undo it. It is a line of a space's lockouts.jsonl.
+type KVRevocation struct {
 	At   time.Time `json:"at"`
 	Kind string    `json:"kind"`
 
@@ -29,7 +29,7 @@ type Lockout struct {
 	Step      string          `json:"step,omitempty"` // what the administrator must still do after the plane has repeated Operation
 }
 
-// The kinds of [Lockout].
+// The kinds of [KVRevocation].
 const (
 	RevokedEntry = "entry"
 	ByPlane      = "plane"
@@ -41,8 +41,8 @@ func kvRevocationsPath(dir, space string) string {
 	return filepath.Join(dir, "spaces", space, "lockouts.jsonl")
 }
 
-// AddLockout appends KV revocations to a space's lockouts.jsonl. It needs no lock.
-func AddLockout(dir, space string, all ...Lockout) error {
+// AddKVRevocation appends KV revocations to a space's lockouts.jsonl. It needs no lock.
+func AddKVRevocation(dir, space string, all ...KVRevocation) error {
 	var lines bytes.Buffer
 	for _, l := range all {
 		l.At = l.At.UTC()
@@ -53,14 +53,14 @@ func AddLockout(dir, space string, all ...Lockout) error {
 	return appendSynced(kvRevocationsPath(dir, space), lines.Bytes())
 }
 
-// Lockouts returns a space's KV revocations in the order of the file. It skips a line that a killed process left unfinished.
-func Lockouts(dir, space string) (all []Lockout, err error) {
+// KVRevocations returns a space's KV revocations in the order of the file. It skips a line that a killed process left unfinished.
+func KVRevocations(dir, space string) (all []KVRevocation, err error) {
 	text, err := os.ReadFile(kvRevocationsPath(dir, space))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	for line := range bytes.Lines(text) {
-		var l Lockout
+		var l KVRevocation
 		if json.Unmarshal(line, &l) == nil {
 			all = append(all, l)
 		}
@@ -68,7 +68,7 @@ func Lockouts(dir, space string) (all []Lockout, err error) {
 	return all, err
 }
 
-// LockoutsSince returns the KV revocations of a kind that a backup may lack. backup is the time when that backup began.
-func LockoutsSince(all []Lockout, kind string, backup time.Time) []Lockout {
-	return slice.Filter(all, func(l Lockout) bool { return l.Kind == kind && !l.At.Before(backup) })
+// KVRevocationsSince returns the KV revocations of a kind that a backup may lack. backup is the time when that backup began.
+func KVRevocationsSince(all []KVRevocation, kind string, backup time.Time) []KVRevocation {
+	return slice.Filter(all, func(l KVRevocation) bool { return l.Kind == kind && !l.At.Before(backup) })
 }

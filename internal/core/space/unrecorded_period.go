@@ -29,8 +29,8 @@ func DescribeGap(g keydir.Gap) string {
 		stamp(g.From), stamp(g.To), stamp(g.Until))
 }
 
-// BeginGap records that the directory does not know what was issued since a time.
-func (s *Space) BeginGap(since time.Time) error {
+// BeginUnrecordedPeriod records that the directory does not know what was issued since a time.
+func (s *Space) BeginUnrecordedPeriod(since time.Time) error {
 	now, longest := s.Env.Now(), time.Duration(0)
 	for _, p := range s.Contract.Profiles {
 		if !record.MintedWithDirectory(s.Contract, s.Topology, p) {
@@ -47,12 +47,12 @@ func (s *Space) BeginGap(since time.Time) error {
 }
 
 func (s *Space) editGap(change func(*keydir.Gap)) error {
-	return s.Update(func(accounts.Record) error { return s.Dir.EditGap(s.Name, change) })
+	return s.Update(func(accounts.Locked) error { return s.Dir.EditGap(s.Name, change) })
 }
 
-// EndGap follows the revocation of all users in the space's accounts. A policy's users in the system account end with their keys, because
+// EndUnrecordedPeriod follows the revocation of all users in the space's accounts. A policy's users in the system account end with their keys, because
 // "*" would revoke the directory's own credentials there.
-func (s *Space) EndGap(secretsToo bool) error {
+func (s *Space) EndUnrecordedPeriod(secretsToo bool) error {
 	if g, err := s.Dir.Gap(s.Name); err != nil || !g.Open(s.Env.Now()) && !secretsToo {
 		return err
 	}
@@ -60,7 +60,7 @@ func (s *Space) EndGap(secretsToo bool) error {
 	if err != nil {
 		return err
 	}
-	for _, held := range e.Held {
+	for _, held := range e.Versions {
 		for role, scope := range keydir.ScopesByRole(held, record.SystemRole(s.Name, "")) {
 			e.next.SigningKeys.Remove(scope.Key)
 			e.Actions = append(e.Actions, SystemKeyAction(role, provision.Delete))
@@ -80,10 +80,10 @@ func (s *Space) EndGap(secretsToo bool) error {
 	})
 }
 
-// CheckCurrent fails with [keydir.ErrStale] if another copy of the directory has changed one of the space's accounts.
+// CheckCurrent fails with [keydir.ErrSuperseded] if another copy of the directory has changed one of the space's accounts.
 func (s *Space) CheckCurrent() error {
 	for _, name := range s.Topology.Accounts {
-		a, held, err := s.WithHeld(name)
+		a, held, err := s.AccountWithServerJWTs(name)
 		if err == nil {
 			err = s.Dir.CheckCurrent(a, held)
 		}
@@ -94,12 +94,12 @@ func (s *Space) CheckCurrent() error {
 	return nil
 }
 
-// WithHeld returns an account and the servers' JWTs of it.
-func (s *Space) WithHeld(name string) (*keydir.Account, []string, error) {
+// AccountWithServerJWTs returns an account and the servers' JWTs of it.
+func (s *Space) AccountWithServerJWTs(name string) (*keydir.Account, []string, error) {
 	a, err := s.Account(name)
 	if err != nil {
 		return nil, nil, err
 	}
-	held, err := s.Servers.Held(a.Public)
+	held, err := s.Servers.JWTsOf(a.Public)
 	return a, held, err
 }

@@ -12,8 +12,8 @@ import (
 // blockedTag marks an account JWT that blocks all connections (see [Dir.Shut]). Only servers have that JWT; the directory keeps the usual JWT.
 const blockedTag = "cotalctl:shut"
 
-// IsShut reports whether an account JWT blocks all connections because [Dir.Shut] made it.
-func IsShut(token string) bool {
+// BlocksConnections reports whether an account JWT blocks all connections because [Dir.Shut] made it.
+func BlocksConnections(token string) bool {
 	c, err := jwt.DecodeAccountClaims(token)
 	return err == nil && c.Tags.Contains(blockedTag)
 }

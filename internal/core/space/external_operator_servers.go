@@ -68,8 +68,8 @@ func (d *Dialer) checkPinned(nc *nats.Conn) error {
 		return nil
 	}
 	var refused []string
-	for _, name := range d.Topology.Accounts {
-		key, err := d.Env.signingKey(d.Dir, d.Space, keydir.AccountID(d.Topology.Accounts, name))
+	for _, name := range d.topology.Accounts {
+		key, err := d.Env.signingKey(d.Dir, d.space, keydir.AccountID(d.topology.Accounts, name))
 		if err == nil && d.refuses(key) { // whoever needs the key reports an error
 			refused = append(refused, key.account.Public)
 		}
@@ -81,7 +81,7 @@ func (d *Dialer) checkPinned(nc *nats.Conn) error {
 	if err != nil || !slices.ContainsFunc(c.Servers, func(s *census.Server) bool { return s.Unpinned > 0 }) {
 		return err
 	}
-	return exit.Refused(fmt.Errorf("a server refuses the users of space %s, because %w %s", d.Space, ErrPinned,
+	return exit.Refused(fmt.Errorf("a server refuses the users of space %s, because %w %s", d.space, ErrPinned,
 		strings.Join(refused, ", ")), "add those keys on every server, reload it, and run this again")
 }
 
@@ -99,13 +99,13 @@ func (v *Servers) connectAccount(ctx context.Context, account, profile string, i
 }
 
 // refuses reports whether a named server refuses a new user of an account.
-func (d *Dialer) refuses(key SigningKey) bool {
+func (d *Dialer) refuses(key signingKey) bool {
 	cred, err := MintProbe(d.Env, key.issuer, key.account)
 	if err != nil {
 		return false
 	}
 	login, err := connect.User(cred)
-	return err == nil && slices.ContainsFunc(strings.Split(d.Url, ","), func(url string) bool {
+	return err == nil && slices.ContainsFunc(strings.Split(d.url, ","), func(url string) bool {
 		nc, err := d.at(url).Dial(0, login...)
 		if err == nil {
 			nc.Close()

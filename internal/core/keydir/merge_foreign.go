@@ -24,7 +24,7 @@ func (d *Dir) CheckSigned(a *Account, serverJWTs []string) error {
 func (d *Dir) unmergedJWTs(s AccountSpec, old *Account) ([]*Account, error) {
 	var out []*Account
 	for _, token := range s.Held {
-		if token == "" || token == old.JWT || IsShut(token) {
+		if token == "" || token == old.JWT || BlocksConnections(token) {
 			continue
 		}
 		c, err := d.decodeAccount(token)
@@ -78,7 +78,7 @@ func isFutureRevokeAll(p position, v any, now time.Time) bool {
 
 // HasNews reports whether the servers have changes by other programs: a JWT that the directory has neither written nor merged.
 func (a *Account) HasNews(serverJWTs []string) bool {
-	return slices.ContainsFunc(serverJWTs, func(token string) bool { return token != "" && a.isUnmerged(token) && !IsShut(token) })
+	return slices.ContainsFunc(serverJWTs, func(token string) bool { return token != "" && a.isUnmerged(token) && !BlocksConnections(token) })
 }
 
 // mayAdd reports whether to accept an entry from a JWT that may be outdated (see mayBeOutdated). Such a JWT may add entries, but may neither remove

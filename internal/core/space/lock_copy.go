@@ -44,12 +44,12 @@ func (s *Space) WhileUnlocked(copyStreams func() error) error {
 	defer release()
 	s.ReleaseLock()
 	failed := copyStreams()
-	unlock, err := Lock(s.Env, s.Dir, Hold{Wait: UntilFree})
+	unlock, err := lockDir(s.Env, s.Dir, hold{wait: UntilFree})
 	if err != nil {
 		return cmp.Or(failed, err)
 	}
 	s.ReleaseLock = unlock
-	s.Writer().Forget()
+	s.Writer().DropReadings()
 	if s.Request.Away {
 		release() // Windows removes no open file
 		failed = cmp.Or(failed, files.Remove(s.copyLock()))

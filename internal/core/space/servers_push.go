@@ -12,39 +12,39 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Held returns the distinct JWTs that the servers have for an account. See [accounts.Writer.Held].
-func (v *Servers) Held(account string) ([]string, error) {
+// JWTsOf returns the distinct JWTs that the servers have for an account. See [accounts.Writer.ServerJWTs].
+func (v *Servers) JWTsOf(account string) ([]string, error) {
 	link := v.LinkAll
-	if v.urgent { // the other brokers must not hold it up
+	if v.noWait { // the other brokers must not hold it up
 		link = v.link
 	}
 	if err := link(); err != nil {
 		return nil, err
 	}
-	return v.writer.Held(v.Env.Context, account)
+	return v.writer.ServerJWTs(v.Env.Context, account)
 }
 
-// Converge returns once every server that answers enforces all accounts of the space. It fails if the directory is out of date.
-func (v *Servers) Converge() error {
-	if err := target.InTurn(v.LinkAll, v.Enforce); err != nil {
+// PushAndVerify returns once every server that answers enforces all accounts of the space. It fails if the directory is out of date.
+func (v *Servers) PushAndVerify() error {
+	if err := target.InTurn(v.LinkAll, v.PushToLinked); err != nil {
 		return err
 	}
-	return v.Proof.Outdated
+	return v.Result.Superseded
 }
 
-// Enforce brings the accounts into force on the servers that are linked.
-func (v *Servers) Enforce() (err error) {
-	if v.Proof, err = v.writer.Converge(v.Env.Context); err != nil {
+// PushToLinked brings the accounts into force on the servers that are linked.
+func (v *Servers) PushToLinked() (err error) {
+	if v.Result, err = v.writer.PushAndVerify(v.Env.Context); err != nil {
 		return v.WithRemedy(err)
 	}
-	v.Proof.Lost = cmp.Or(v.Proof.Lost, v.refreshCopies())
+	v.Result.Lost = cmp.Or(v.Result.Lost, v.refreshCopies())
 	return nil
 }
 
-// convergeSystem is converge for the system account alone.
-func (v *Servers) convergeSystem() (err error) {
+// pushAndVerifySystem is converge for the system account alone.
+func (v *Servers) pushAndVerifySystem() (err error) {
 	if err = v.LinkAll(); err == nil {
-		v.Proof, err = v.writer.ConvergeSystem(v.Env.Context)
+		v.Result, err = v.writer.PushAndVerifySystem(v.Env.Context)
 	}
 	return v.WithRemedy(err)
 }
@@ -55,7 +55,7 @@ func (v *Servers) WithRemedy(err error) error {
 	switch {
 	case errors.Is(err, accounts.ErrUntrusted) && v.Dir.Guest():
 		return exit.Refused(err, "nothing was pushed; give the directory a key that they trust, which also pushes its revocations: "+
-			"cotalctl provision space "+v.Space+" --operator "+show.Arg(v.Dir.OperatorName())+", or --operator-key FILE with --creds FILE")
+			"cotalctl provision space "+v.space+" --operator "+show.Arg(v.Dir.OperatorName())+", or --operator-key FILE with --creds FILE")
 	case errors.Is(err, accounts.ErrUntrusted):
 		return exit.Failed(err, "nothing was pushed; after rotate operator, use the directory that ran it, "+
 			"restart the servers on the output of its cotalctl broker config, and run this again")
@@ -63,7 +63,7 @@ func (v *Servers) WithRemedy(err error) error {
 		return exit.Failed(err, "its log says why; with resolver: MEMORY, "+preload+" of that kind and reload it; then run this again")
 	case errors.Is(err, accounts.ErrNotCached):
 		return exit.Failed(err, "add a server with a resolver of type full, or "+preload+" and restart it; then run this again")
-	case errors.Is(err, accounts.ErrNobody):
+	case errors.Is(err, accounts.ErrNoResolver):
 		return exit.Failed(err, "the directory has the change, but the servers do not; with resolver: MEMORY, "+preload+
 			" and reload it; then check with cotalctl doctor")
 	}
@@ -72,7 +72,7 @@ func (v *Servers) WithRemedy(err error) error {
 
 // SyncAccounts writes the space's accounts and server.conf, and brings the accounts into force.
 func (u *AccountUpdate) SyncAccounts() error {
-	return target.InTurn(u.EnsureAccounts, u.WriteConfig, u.Servers.Converge, u.Servers.CheckAdmitted)
+	return target.InTurn(u.EnsureAccounts, u.WriteConfig, u.Servers.PushAndVerify, u.Servers.CheckAdmitted)
 }
 
 // WriteConfig updates server.conf. It only raises limits, so it need not load the other spaces' contracts. That would be slow with many
@@ -81,7 +81,7 @@ func (s *Space) WriteConfig() error {
 	if err := s.copyOf().Rewrite(); err != nil {
 		return err
 	}
-	return s.Update(func(accounts.Record) error {
+	return s.Update(func(accounts.Locked) error {
 		o := s.Dir.ConfigOptions()
 		if s.Contract != nil {
 			o = larger(o, serverOptions(s.Contract))
