@@ -31,6 +31,16 @@ type Report struct {
 	Taken           string         `json:"taken"`            // when the snapshot was gathered, in RFC 3339; "" if unknown
 	JudgedBy        string         `json:"judged_by"`        // see Expect.Basis
 	NotChecked      []string       `json:"not_checked"`      // what the verdict says nothing about
+
+	// Conditions are the lasting conditions of the space directory. They do not change the verdict.
+	Conditions []Condition `json:"conditions,omitempty"`
+}
+
+// Condition is a lasting state of a space directory that matters to later commands, such as an unfinished rotation.
+type Condition struct {
+	Name   string `json:"name"` // as in docs/reference/conditions.md
+	Text   string `json:"text"`
+	Remedy string `json:"remedy"` // how to end it; "" if Text says why it could not be read
 }
 
 // Result is the outcome of one check for one server or object.

@@ -25,6 +25,7 @@ func (r *Report) text(w io.Writer, o Render) error {
 	t.skips(r.group(func(c Result) bool { return c.Status == Skip }, o.Since))
 	t.groups("note", r.group(func(c Result) bool { return r.advice(c) || o.Verbose && c.Status == Pass && c.Hint != "" }, nil))
 	if !o.Bare {
+		t.conditions(r)
 		t.passes(r)
 		t.servers(r)
 		t.pages(r)
@@ -159,6 +160,12 @@ func (t *textWriter) verdict(r *Report) {
 			basis += "; not checked: " + strings.Join(r.NotChecked, ", ")
 		}
 		t.row("judged", basis)
+	}
+}
+
+func (t *textWriter) conditions(r *Report) {
+	for _, c := range r.Conditions {
+		t.row("condition", " "+c.Name+": "+clean(strings.TrimSuffix(c.Text+"; "+c.Remedy, "; ")))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,6 +44,7 @@ type App struct {
 	Signals []os.Signal // the signals that cancel Ctx
 	release func()      // stops handling those signals
 
+	warned  sync.Map    // see WarnOnce
 	patient atomic.Bool // set if stopping may take longer than grace
 }
 
@@ -59,8 +61,6 @@ type Plane interface {
 	Processes(ctx context.Context, r *servicehandle.Resident, seen doctorinput.Seen, flags string) []doctor.Service
 	// CheckNotOwned returns an error if the plane owns the lifecycle that values identify, so that a command must not change it.
 	CheckNotOwned(a *App, dir, space string, values map[string]any) error
-	// WarnOfSystemCreds warns if a space has a plane, and dir lacks the plane's system credentials.
-	WarnOfSystemCreds(a *App, space string, hasPlane bool, dir string)
 }
 
 // New returns the environment of one run, and handles signals until Close.
@@ -82,6 +82,13 @@ func (a *App) Env() *space.Env {
 		space.UsePlane(env, a.Plane.EnterHosts)
 	}
 	return env
+}
+
+// WarnOnce prints a warning, unless the command has printed it before.
+func (a *App) WarnOnce(text string) {
+	if _, printed := a.warned.LoadOrStore(text, true); !printed {
+		PrintLines(a.Stderr, "cotalctl: warning: "+text)
+	}
 }
 
 // progress prints an applied step if standard error is a terminal.

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/mesh"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
@@ -86,7 +87,7 @@ func (c *DoctorCmd) run(a *app.App) error {
 		err = c.addContract(a, &request)
 		login.contract = request.Contract
 	case c.From == "" && login.context == nil && login.OfDirectory():
-		login.contract, _, _, err = flags.ContractFlags{}.LoadFor(a, c.Dir, c.Space, record.MustExist)
+		login.contract, _, _, err = flags.ContractFlags{}.LoadSilently(a, c.Dir, c.Space, record.MustExist)
 	}
 	if err != nil {
 		return err
@@ -111,14 +112,11 @@ func (c *DoctorCmd) noContract() bool { return c.Contract == flags.NoContract }
 // addContract adds what the servers are judged by.
 func (c *DoctorCmd) addContract(a *app.App, r *doctorinput.Request) (err error) {
 	c.implyPolicy(a)
-	if r.Contract, r.Topology, r.Space, err = c.LoadFor(a, c.Dir, c.Space, record.MustExist); err != nil {
+	if r.Contract, r.Topology, r.Space, err = c.LoadSilently(a, c.Dir, c.Space, record.MustExist); err != nil {
 		return err
 	}
 	if flag := a.FirstGiven("conf", "nsc", "nsc-store", "nsc-keys"); flag != "" && (!r.Contract.Policy || c.Contract == "") {
 		return exit.Usage(fmt.Errorf("--%s needs a policy file", flag), "name it with --contract FILE")
-	}
-	if record, _ := record.Read(c.Dir, r.Space); record.Away != "" { // LoadFor has reported the error
-		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: space %s is away: %s; finish its restore or move before you follow a hint", r.Space, record.Away))
 	}
 	r.Basis = r.BasisOf(c.Contract)
 	if !a.Given["contract"] && !r.Contract.Policy && r.Space == "" && !r.Ours {
@@ -174,6 +172,7 @@ func (c *DoctorCmd) judgeLive(a *app.App, request doctorinput.Request, login log
 		return c.judgeExpired(a, rounds.Case, login.Servers, cause)
 	}
 	if report == nil {
+		rounds.Conditions(condition.Facts{}).Warn(a.Env().Notes)
 		return err
 	}
 	return cmp.Or(err, c.finish(a, report))

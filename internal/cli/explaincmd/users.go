@@ -119,10 +119,11 @@ func addRecorded(s *input.Input, dir, name string) error {
 			}
 		}
 	}
+	waiting := keydir.Waiting(record.Folder(d, name))
 	for _, u := range s.Users {
 		if m := roster.Users[u.Called]; m != nil {
 			u.Record = new(changelog.LoginOf(m.Newest()))
-			u.Barred = m.Revoked
+			u.Barred = m.Revoked || minted.RevokedBy(waiting, m.Newest())
 		}
 	}
 	minted, _, err := minted.LoginsIn(dir, name, s.Contract.Contract, s.Now)

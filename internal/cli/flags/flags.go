@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -104,8 +105,26 @@ func (f ContractFlags) Choice() record.Choice {
 	return record.Choice{Contract: f.Contract, Topology: f.Topology, Environment: f.Env, Default: spaces.DefaultContract}
 }
 
-// LoadFor loads the contract for a space, using the space's record in dir if there is one. It also returns the space's name.
+// LoadFor loads the contract for a space, using the space's record in dir if there is one. It also returns the space's name. If the contract
+// is the space's own, it warns of the conditions in which the directory may mislead its reader.
 func (f ContractFlags) LoadFor(a *app.App, dir, name string, absent record.Absence) (*contract.Contract, *contract.Topology, string, error) {
+	c, t, name, err := f.LoadSilently(a, dir, name, absent)
+	if err != nil || name == "" || f.Contract != "" {
+		return c, t, name, err
+	}
+	d, err := record.OpenIfMade(dir)
+	if d != nil {
+		facts := condition.OfDirectory(d, a.Now(), name)
+		facts.Serving = func() bool { return d.Serving(a.Ctx) != nil }
+		for _, found := range condition.Read(facts, condition.View, condition.Warn) {
+			a.WarnOnce(found.String())
+		}
+	}
+	return c, t, name, err
+}
+
+// LoadSilently is [ContractFlags.LoadFor] for a command that shows the conditions itself.
+func (f ContractFlags) LoadSilently(a *app.App, dir, name string, absent record.Absence) (*contract.Contract, *contract.Topology, string, error) {
 	return f.Choice().LoadFor(record.Place{Dir: dir, Named: a.Given["dir"], Space: name, Home: otherHome(a), Notes: a.Stderr}, absent)
 }
 

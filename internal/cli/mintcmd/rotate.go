@@ -31,15 +31,13 @@ type TrustFlags struct {
 	flags.PlanFlags
 }
 
-// open opens the space and checks the servers that must receive the change. restart means that an offline change reaches servers only when
-// they restart.
-func (f TrustFlags) open(a *app.App, restart bool) (*space.Space, error) {
+// open opens the space and checks the servers that must receive the change.
+func (f TrustFlags) open(a *app.App, purpose space.Purpose) (*space.Space, error) {
 	req, err := f.request(a)
 	if err != nil {
 		return nil, err
 	}
-	req.Restart = restart
-	return space.Open(a.Env(), req, space.ToRotate)
+	return space.Open(a.Env(), req, purpose)
 }
 
 // need asks to edit the directory. paths are the command's own files.
@@ -85,7 +83,7 @@ func (c *RotateSigningKeyCmd) run(a *app.App) error {
 	if c.Abandon && !c.RemoveOld {
 		return exit.Usage(errors.New("--abandon needs --remove-old"), "adding a key locks out no user, so leave --abandon out")
 	}
-	s, err := c.open(a, false)
+	s, err := c.open(a, space.ToRotate)
 	if err != nil {
 		return err
 	}
@@ -103,7 +101,11 @@ func (c *RotateSigningKeyCmd) run(a *app.App) error {
 	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
 		return err
 	}
-	a.Next("give every user a new credential, then run cotalctl rotate signing-key --remove-old%s", a.Repeat("space", "account")+a.Reach())
+	first := ""
+	if c.Offline {
+		first = "push the new key with cotalctl provision space " + s.Name + a.Repeat("dir") + " --server URL, "
+	}
+	a.Next("%sgive every user a new credential, then run cotalctl rotate signing-key --remove-old%s", first, a.Repeat("space", "account")+a.Reach())
 	return nil
 }
 
@@ -121,7 +123,7 @@ func (c *RotateSystemCmd) Run(a *app.App) error {
 }
 
 func (c *RotateSystemCmd) run(a *app.App) error {
-	s, err := c.open(a, true)
+	s, err := c.open(a, space.ToReplaceSystem)
 	if err != nil {
 		return err
 	}
@@ -168,7 +170,7 @@ func (c *rotateOperatorCmd) run(a *app.App) error {
 		return err
 	}
 	req := space.On(servers, c.Dir, "")
-	req.PlanOnly, req.Restart = c.Plan, true
+	req.PlanOnly = c.Plan
 	change, release, err := rotate.Operator(a.Env(), req, c.TakeRoot)
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -79,8 +80,9 @@ func (f BrokerFlags) listen(a *app.App, o keydir.ServerOptions) (_ keydir.Server
 	return o, err
 }
 
-// open opens the directory and returns the broker configuration for its contracts and the flags. For the argument anyway, see [space.Host].
-func (f BrokerFlags) open(a *app.App, anyway bool) (*keydir.Dir, *space.Hosted, keydir.ServerOptions, error) {
+// open opens the directory and returns the broker configuration for its contracts and the flags. runs says that this process runs
+// the broker, which a contract that fails to load must not prevent.
+func (f BrokerFlags) open(a *app.App, runs bool) (*keydir.Dir, *space.Hosted, keydir.ServerOptions, error) {
 	d, err := keydir.Open(f.Dir)
 	if errors.Is(err, keydir.ErrNotMade) {
 		return nil, nil, keydir.ServerOptions{}, record.NoDir(f.Dir, keydir.ErrNotMade)
@@ -88,11 +90,14 @@ func (f BrokerFlags) open(a *app.App, anyway bool) (*keydir.Dir, *space.Hosted, 
 	if err != nil {
 		return nil, nil, keydir.ServerOptions{}, err
 	}
-	if err := space.RefuseGuest(d, "configure its servers", "they have accounts that this directory does not know; cotalctl doctor says what they need"); err != nil {
+	facts := condition.OfDirectory(d, a.Now())
+	if runs {
+		facts.Reaches = condition.OwnBroker
+	}
+	if err := condition.Check(facts, condition.Broker, a.Env().Notes); err != nil {
 		return nil, nil, keydir.ServerOptions{}, err
 	}
-	a.Env().WarnCopied(d, "")
-	hosted, err := space.Host(a.Env(), d, anyway)
+	hosted, err := space.Host(a.Env(), d, runs)
 	if err != nil {
 		return nil, nil, keydir.ServerOptions{}, err
 	}

@@ -57,7 +57,6 @@ func (f backupFlags) resolve(a *app.App, fit flags.FitFlags) (connect.Servers, e
 
 func (f backupFlags) request(servers connect.Servers, name string) space.Request {
 	req := space.On(servers, f.Dir, name)
-	req.Streams = true
 	return req
 }
 
@@ -204,7 +203,7 @@ func (c *spaceBackupCmd) spacesHere(a *app.App) (names []string, err error) {
 
 func (c *spaceBackupCmd) backUp(a *app.App, req space.Request, store backup.Store, recipients []age.Recipient) (*madeBackup, error) {
 	req.Shared = a.Work.State != nil
-	s, err := space.Open(a.Env(), req, space.ToEdit)
+	s, err := space.Open(a.Env(), req, space.ToBackUp)
 	if err != nil {
 		return nil, err
 	}

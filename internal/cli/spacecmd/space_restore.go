@@ -16,7 +16,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
-	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -273,7 +272,6 @@ func (c *spaceRestoreCmd) restore(a *app.App, servers connect.Servers, r *restor
 	}
 	want := transfer.ImportRequest{Unplaced: c.NoPlacement, Request: req, EndCredentials: c.EndCredentials}
 	want.Remembered = servers.URLs != "" && !c.NamesServers()
-	want.Checked = func(info keydir.SpaceInfo) { a.Plane.WarnOfSystemCreds(a, r.Space, info.Plane, c.Dir) }
 	change, release, err := transfer.Import(a.Env(), want, r.reader)
 	if c.EndCredentials && errors.Is(err, transfer.ErrRestored) {
 		return exit.Refused(errors.Unwrap(err), `its credentials still work: end them with cotalctl revoke "*", and secrets with a takeover`)

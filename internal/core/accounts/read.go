@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
@@ -138,4 +140,21 @@ func (l *Link) Enforced(ctx context.Context, account string) (map[string]string,
 	serverJWTs, err := l.enforcedJWTs(ctx, account, true)
 	l.recordSigners(account, sorted.Values(serverJWTs))
 	return serverJWTs, err
+}
+
+// ReadAll returns the distinct JWTs that the servers have for some accounts, by public key. nc is a connection of the doctor role.
+func ReadAll(ctx context.Context, nc *nats.Conn, now func() time.Time, keys []string) (map[string][]string, error) {
+	link := &Link{Doctor: nc}
+	if err := link.Count(ctx, min(nc.Opts.Timeout, fetchTime), now); err != nil {
+		return nil, err
+	}
+	all := map[string][]string{}
+	for _, key := range keys {
+		versions, err := link.Read(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		all[key] = versions.All()
+	}
+	return all, nil
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/compare"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Within reports whether everything that policy a allows a profile is also allowed by policy b. If that cannot be proved, it returns false.
@@ -33,8 +33,7 @@ func GrantsWithin(a, b *contract.Contract, profile string) bool {
 		in := sampleUser(a, p, round)
 		was, errA := newUser(a, p, in)
 		is, errB := newUser(b, q, in)
-		if errA != nil || errB != nil || was.account != is.account || !covers(is.grants, was.grants, false) ||
-			!covers(was.grants, is.grants, true) {
+		if errA != nil || errB != nil || was.account != is.account || compare.Grants(is.grants, was.grants) != nil {
 			return false
 		}
 	}
@@ -91,24 +90,6 @@ func rawRows(c *contract.Contract, profile string) []contract.Statement {
 
 func writtenRows(c *contract.Contract, profile string) []contract.Statement {
 	return slice.Filter(c.Statements, func(s contract.Statement) bool { return s.Name == profile && s.Key == "rows" })
-}
-
-func covers(outer, inner []compile.Grant, deny bool) bool {
-	_, found := Uncovered(outer, inner, deny)
-	return !found
-}
-
-// Uncovered returns the first allow entry of inner that lies within no entry of outer. If deny is true, it compares the deny entries.
-func Uncovered(outer, inner []compile.Grant, deny bool) (compile.Grant, bool) {
-	for _, g := range inner {
-		if g.Deny == deny && !slices.ContainsFunc(outer, func(o compile.Grant) bool {
-			return o.Deny == deny && o.Dir == g.Dir && (o.Entry.Queue == "" || o.Entry.Queue == g.Entry.Queue) &&
-				subject.Covers(o.Entry.Pattern, g.Entry.Pattern)
-		}) {
-			return g, true
-		}
-	}
-	return compile.Grant{}, false
 }
 
 // ChangedParam returns a parameter whose type or grammar differs between two versions of a profile, or "".

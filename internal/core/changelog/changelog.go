@@ -134,8 +134,8 @@ type Log struct {
 func Read(folder string) (*Log, error) {
 	log := &Log{}
 	err := log.readFile(filepath.Join(folder, keydir.LogFile))
-	for _, line := range keydir.WaitingLogLines(folder) {
-		log.add(line, 0)
+	for _, waiting := range keydir.Waiting(folder) {
+		log.add([]byte(waiting.Log), 0)
 	}
 	// The other entries keep their order, because the clocks of a team differ.
 	for i, e := range log.Entries {

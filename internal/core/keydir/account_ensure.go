@@ -100,6 +100,7 @@ func (s AccountSpec) firstDraft(keys accountKeys, operator string) (*accountDraf
 func (d *Dir) writeAccount(s AccountSpec, next *accountDraft) (err error) {
 	token := next.text
 	if !next.Adopt {
+		NotPushedFlag.Set(d, s.Space, true)
 		if token, err = d.sealAsOperator(token); err != nil {
 			return err
 		}

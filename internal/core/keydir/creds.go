@@ -53,3 +53,12 @@ func (d *Dir) ListCreds(space string) ([]string, error) {
 	slices.Sort(out)
 	return out, nil
 }
+
+// AddSystemCreds writes a system credential that the directory lacks. If the system account does not trust its signer, it is due for renewal.
+func AddSystemCreds(d *Dir, name string, text []byte) error {
+	rel, err := credsRel("", name)
+	if err == nil {
+		_, err = d.write(rel, text)
+	}
+	return err
+}

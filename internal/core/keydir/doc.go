@@ -20,6 +20,8 @@
 //	  spaces/<space>/contract.json        the version in contracts/ that the space was last provisioned with, unless it is built in
 //	  spaces/<space>/deployment.json      the commit that was last applied, and where credentials were delivered
 //	  spaces/<space>/origin.lock          lets a backup tell this directory from a copy
+//	  spaces/<space>/not-pushed.lock      the servers have not confirmed the last change of an account
+//	  spaces/<space>/superseded.lock      a run has found that another copy of the directory changed the space
 //	  spaces/<space>/gap.json             the unrecorded period: a time whose records were lost, for example by a restore
 //	  spaces/<space>/creds/<name>.creds   credentials kept with the space
 //	  spaces/<space>/lockouts.jsonl       KV revocations: they are stored in streams, so a restore must repeat them

@@ -72,3 +72,16 @@ func KVRevocations(dir, space string) (all []KVRevocation, err error) {
 func KVRevocationsSince(all []KVRevocation, kind string, backup time.Time) []KVRevocation {
 	return slice.Filter(all, func(l KVRevocation) bool { return l.Kind == kind && !l.At.Before(backup) })
 }
+
+// UndoneByRestore returns the operations of the plane that a restore has undone, and that the plane has not repeated yet.
+func UndoneByRestore(all []KVRevocation) (undone []KVRevocation) {
+	for at, line := range all {
+		switch line.Kind {
+		case Restored:
+			undone = append(undone, KVRevocationsSince(all[:at], ByPlane, line.At)...)
+		case Repeated:
+			undone = nil
+		}
+	}
+	return undone
+}

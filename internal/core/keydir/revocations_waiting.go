@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -71,15 +72,21 @@ func TakeWaiting(d *Dir, space string, apply func(RevocationSet) error) error {
 	return err
 }
 
-// WaitingLogLines returns the log lines of the deferred revocation sets. folder is the folder of a space.
-func WaitingLogLines(folder string) (lines [][]byte) {
+// Waiting returns the revocation sets that wait in the folder of a space. It skips a file that it cannot read; [TakeWaiting] reports that.
+func Waiting(folder string) (sets []RevocationSet) {
 	entries, _ := source.ReadDir(filepath.Join(folder, WaitingFolder)) // the folder usually does not exist
 	for _, e := range entries {
 		var set RevocationSet
 		text, _ := readRegular(filepath.Join(folder, WaitingFolder, e.Name()))
 		if isRevocationSet(e.Name()) && json.Unmarshal(text, &set) == nil {
-			lines = append(lines, []byte(set.Log))
+			sets = append(sets, set)
 		}
 	}
-	return lines
+	return sets
+}
+
+// Revokes reports whether the set invalidates a credential.
+func (s RevocationSet) Revokes(i Issued) bool {
+	revoked := s.Users[i.Account].IsRevoked(i.User, time.Unix(i.IssuedAt, 0))
+	return revoked || slices.Contains(s.Signers[i.Account], i.Issuer)
 }

@@ -23,6 +23,12 @@ type Server struct {
 	Store   string `json:"store,omitempty"` // the --store of broker config
 }
 
+// The values of [Server.By].
+const (
+	ByFlag   = "--server"
+	ByConfig = "broker config"
+)
+
 // Known is what a directory knows of its external servers.
 type Known struct {
 	Schema  string   `json:"schema"`

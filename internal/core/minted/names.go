@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
+// TagOf returns the value of a credential's tag, or "".
 func TagOf(i keydir.Issued, name string) string {
 	for _, tag := range i.Tags {
 		if value, ok := strings.CutPrefix(tag, name+":"); ok {
@@ -25,6 +26,7 @@ func TagOf(i keydir.Issued, name string) string {
 // holderName returns the shortest name that tells a credential's user from all others.
 func holderName(i keydir.Issued) string { return cmp.Or(i.Name, TagOf(i, "principal"), i.Profile) }
 
+// HolderNames returns the distinct short names of the users of some credentials, sorted.
 func HolderNames(all []keydir.Issued) []string { return sorted.Set(slice.Map(all, holderName)) }
 
 // PrintedName returns the name under which cotalctl users lists a credential of a contract, such as "agent local.alice.UID".
@@ -38,12 +40,27 @@ func PrintedName(c *contract.Contract, i keydir.Issued) string {
 	return strings.TrimSpace(i.Profile + " " + strings.Join(values, "."))
 }
 
+// NamesOf returns the names by which a credential of a contract is found: as printed, without the profile, and the values of single tags.
+// The last name has the values of the tags as they were minted, which finds the credential after its parameters were renamed.
+func NamesOf(c *contract.Contract, i keydir.Issued) []string {
+	printed := PrintedName(c, i)
+	_, values, _ := strings.Cut(printed, " ")
+	var asMinted []string
+	for _, tag := range tagsWithout(i, "profile:", "space:", "credential:") {
+		_, value, _ := strings.Cut(tag, ":")
+		asMinted = append(asMinted, value)
+	}
+	return []string{printed, values, TagOf(i, "principal"), TagOf(i, "actor"), TagOf(i, "uid"), TagOf(i, "endpoint"), strings.Join(asMinted, ".")}
+}
+
+// Keys returns the distinct user keys of some credentials, sorted.
 func Keys(creds []keydir.Issued) []string {
 	return sorted.Set(slice.Map(creds, func(i keydir.Issued) string { return i.User }))
 }
 
+// Describe names a credential in a plan.
 func Describe(i keydir.Issued) string {
-	tags := TagsWithout(i, "profile:", "space:", "principal:") // the line already shows these
+	tags := tagsWithout(i, "profile:", "space:", "principal:") // the line already shows these
 	until := "with no expiry,"
 	if i.Expires != credential.Never {
 		until = "until " + time.Unix(i.Expires, 0).UTC().Format(time.RFC3339) + ","

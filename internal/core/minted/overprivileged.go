@@ -13,8 +13,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
-	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/compare"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -155,13 +155,11 @@ func LostBy(was, next *contract.Contract, rec record.Record, i keydir.Issued) st
 	var lost []string
 	conditional := false
 	named := map[*contract.Row]bool{}
-	note := func(format string, outer, inner []compile.Grant, deny bool) {
-		for at := range inner {
-			if g, differs := apply.Uncovered(outer, inner[at:at+1], deny); differs && !named[g.Row] {
-				named[g.Row] = true
-				conditional = conditional || len(g.Row.When)+len(g.Row.Each) > 0
-				lost = append(lost, fmt.Sprintf(format, g.Row.ID, g.Dir, g.Entry.Pattern))
-			}
+	note := func(format string, g compile.Grant) {
+		if !named[g.Row] {
+			named[g.Row] = true
+			conditional = conditional || len(g.Row.When)+len(g.Row.Each) > 0
+			lost = append(lost, fmt.Sprintf(format, g.Row.ID, g.Dir, g.Entry.Pattern))
 		}
 	}
 	compared := false
@@ -177,8 +175,13 @@ func LostBy(was, next *contract.Contract, rec record.Record, i keydir.Issued) st
 			return "the permissions for parameters that profile " + i.Profile + " no longer takes"
 		}
 		for _, account := range sorted.Keys(had) {
-			note("row %s (%s %s)", has[account], had[account], false)
-			note("what row %s now denies (%s %s)", had[account], has[account], true)
+			for _, kept := range compare.Grants(has[account], had[account]) {
+				if kept.Deny == nil {
+					note("row %s (%s %s)", kept.Allow)
+				} else {
+					note("what row %s now denies (%s %s)", *kept.Deny)
+				}
+			}
 		}
 	}
 	if !compared {

@@ -2,6 +2,7 @@ package minted
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -56,7 +57,7 @@ func LoginsIn(dir, space string, c *contract.Contract, now time.Time) (_ []apply
 	return slice.Map(records, func(i keydir.Issued) apply.Login { return MintedLogin(c, i) }), record.ContractID(rec), err
 }
 
-// StillValid returns the credentials whose signing key is trusted, and which are not revoked.
+// StillValid returns the credentials whose signing key is trusted, and which are not revoked. A revocation that waits counts.
 func StillValid(d *keydir.Dir, space string, records []keydir.Issued) ([]keydir.Issued, error) {
 	if len(records) == 0 {
 		return nil, nil
@@ -66,8 +67,15 @@ func StillValid(d *keydir.Dir, space string, records []keydir.Issued) ([]keydir.
 	for _, a := range all {
 		byKey[a.Public] = a.Claims
 	}
+	waiting := keydir.Waiting(record.Folder(d, space))
 	return slice.Filter(records, func(i keydir.Issued) bool {
 		c := byKey[i.Account]
-		return c != nil && c.SigningKeys.Contains(i.Issuer) && !jwtplan.IsRevoked(c.Revocations, i)
+		valid := c != nil && c.SigningKeys.Contains(i.Issuer) && !jwtplan.IsRevoked(c.Revocations, i)
+		return valid && !RevokedBy(waiting, i)
 	}), err
+}
+
+// RevokedBy reports whether one of the revocation sets invalidates a credential.
+func RevokedBy(sets []keydir.RevocationSet, i keydir.Issued) bool {
+	return slices.ContainsFunc(sets, func(set keydir.RevocationSet) bool { return set.Revokes(i) })
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -72,14 +73,15 @@ type Minted struct {
 // run is the state of one mint.
 type run struct {
 	Request
-	env      *space.Env
-	dir      *keydir.Dir
-	record   record.Record
-	contract *contract.Contract
-	topology *contract.Topology
-	profile  *contract.Profile
-	accounts func() (map[string]*keydir.Account, error) // the space's, by key; read once
-	given    *compile.Input                             // the parameters, once read
+	env       *space.Env
+	dir       *keydir.Dir
+	record    record.Record
+	contract  *contract.Contract
+	topology  *contract.Topology
+	profile   *contract.Profile
+	accounts  func() (map[string]*keydir.Account, error) // the space's, by key; read once
+	given     *compile.Input                             // the parameters, once read
+	onServers *sync.Map                                  // the results of [run.serverJWTs], by account
 
 	version      string // of the contract, if the space stores it
 	policyDigest string // of the applied policy, from before it was loaded; "" for any other contract
@@ -109,16 +111,16 @@ func openMinting(env *space.Env, open func(string) (*keydir.Dir, error), dir, sp
 	if m.dir, m.record, err = record.OpenWith(open, dir, spaceName); err != nil {
 		return nil, err
 	}
-	if err := m.record.Here(); err != nil {
+	facts := condition.Facts{Dir: m.dir, Spaces: []record.Record{m.record}, Serving: func() bool { return m.dir.Serving(env.Context) != nil }}
+	if err := condition.Check(facts, condition.Sign, env.Notes); err != nil {
 		return nil, err
 	}
 	m.accounts = sync.OnceValues(m.accountsByKey)
-	env.WarnCopied(m.dir, m.record.Space)
+	m.onServers = &sync.Map{}
 	if record.ManagedByApply(m.record) {
 		m.policyDigest = record.Digest(record.Choice{}, m.record)
 	}
 	m.contract, m.topology, m.version, err = space.LoadProvisioned(env, record.Choice{}, m.record)
-	space.WarnChanged(env, m.record, m.version)
 	return m, err
 }
 
@@ -223,7 +225,6 @@ func (m *run) fit() (*space.Fitness, error) {
 	if m.Server == "" {
 		return nil, nil
 	}
-	d := space.NewDialer(m.env, m.loaded(), space.Request{Server: m.Server, Options: m.Options, Timeout: m.Timeout})
 	r := m.Fit
 	r.Command = "mint " + m.profile.Name
 	var stores map[string]string
@@ -237,7 +238,7 @@ func (m *run) fit() (*space.Fitness, error) {
 			stores[cmp.Or(a.Account, m.topology.Accounts[0])] = key
 		}
 	}
-	return d.Fit(r, stores)
+	return m.dialer().Fit(r, stores)
 }
 
 // finish records a credential before it is handed out. Without a record it could not be revoked by its key, and a key rotation would
@@ -253,7 +254,7 @@ func (m *run) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.User
 	if m.briefSeed != nil {
 		return &Minted{Credential: cred, Text: text}, nil
 	}
-	if err := fitness.CheckConnectSize(cred); err != nil {
+	if err := cmp.Or(fitness.CheckConnectSize(cred), m.checkTrusted(issuer)); err != nil {
 		return nil, err
 	}
 	claims, err := cred.Claims()

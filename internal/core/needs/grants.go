@@ -34,40 +34,6 @@ func Grants(c *contract.Contract, t *contract.Topology, profile string, in compi
 	return grants, nil
 }
 
-// holding is what one user has in one account.
-type holding struct {
-	allows, denies []compile.Grant
-	written        map[compile.Dir]map[subject.Entry]bool // the allows
-}
-
-func newHolding(grants []compile.Grant) holding {
-	h := holding{written: map[compile.Dir]map[subject.Entry]bool{compile.Pub: {}, compile.Sub: {}}}
-	for _, g := range grants {
-		if g.Deny {
-			h.denies = append(h.denies, g)
-			continue
-		}
-		h.allows = append(h.allows, g)
-		h.written[g.Dir][g.Entry] = true
-	}
-	return h
-}
-
-func (h holding) covers(g compile.Grant) bool {
-	return h.written[g.Dir][g.Entry] || coveredBy(g.Entry.Pattern, touching(h.allows, g))
-}
-
-// newDeny returns the row of a deny that takes more from a grant than the earlier denies did, or nil.
-func (h holding) newDeny(g compile.Grant, earlier holding) *contract.Row {
-	for _, deny := range touching(h.denies, g) {
-		taken, _ := subject.Intersect(deny.Entry.Pattern, g.Entry.Pattern) // they overlap
-		if !coveredBy(taken, touching(earlier.denies, g)) {
-			return deny.Row
-		}
-	}
-	return nil
-}
-
 // touching returns the entries that apply to some use of g.
 func touching(entries []compile.Grant, g compile.Grant) []compile.Grant {
 	return slice.Filter(entries, func(e compile.Grant) bool {

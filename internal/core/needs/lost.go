@@ -3,6 +3,7 @@
 package needs
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -11,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/compare"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -133,16 +135,16 @@ func (c *comparison) compare(topology *contract.Topology, in compile.Input) {
 		return
 	}
 	for _, account := range sorted.Keys(had) {
-		before := newHolding(had[account])
-		after := newHolding(has[successor(account, topology, placed)])
-		for _, g := range before.allows {
-			c.compared[g.Row] = true
-			deny := after.newDeny(g, before)
-			if deny == nil && after.covers(g) {
-				continue
-			}
+		for _, g := range had[account] {
+			c.compared[g.Row] = c.compared[g.Row] || !g.Deny
+		}
+		for _, lost := range compare.Grants(has[successor(account, topology, placed)], had[account]) {
+			g := lost.Allow
 			if c.losses[g.Row] == nil {
-				c.losses[g.Row] = &Loss{Profile: c.is, Row: g.Row, Deny: deny}
+				c.losses[g.Row] = &Loss{Profile: c.is, Row: g.Row}
+			}
+			if lost.Deny != nil {
+				c.losses[g.Row].Deny = cmp.Or(c.losses[g.Row].Deny, lost.Deny.Row)
 			}
 			l := c.losses[g.Row]
 			l.Grants = slice.AppendNew(l.Grants, fmt.Sprintf("%s %s in account %s", g.Dir, g.Entry, account))

@@ -113,3 +113,6 @@ func ContractID(rec Record) string {
 	stored, _ := keydir.ContractsOf(rec.Dir, rec.Space) // whoever loads the contract reports the error
 	return cmp.Or(stored.Current, rec.Contract)
 }
+
+// RestoredContract is the folder beside a restored space's record that has the backup's contract, unless that is built in.
+const RestoredContract = "contract"

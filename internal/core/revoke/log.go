@@ -1,14 +1,11 @@
 package revoke
 
 import (
-	"slices"
-
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
-	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -17,9 +14,7 @@ import (
 
 // logEntry describes a denial. It does not compare the accounts, which an outdated copy leaves as they are.
 func logEntry(s space.Logger, d keydir.RevocationSet, records []keydir.Issued) changelog.Entry {
-	ended := slice.Filter(records, func(i keydir.Issued) bool {
-		return jwtplan.IsRevoked(d.Users[i.Account], i) || slices.Contains(d.Signers[i.Account], i.Issuer)
-	})
+	ended := slice.Filter(records, d.Revokes)
 	e := changelog.Entry{Origin: changelog.OriginOf(s.Env.Context, "revoke"), Event: changelog.Change, Ended: s.LoginsOf(ended)}
 	known := slice.Group(ended, func(i keydir.Issued) string { return i.User })
 	for _, user := range sorted.Set(slice.Map(sorted.Values(d.Users), func(l jwt.RevocationList) []string { return sorted.Keys(l) })...) {

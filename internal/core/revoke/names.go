@@ -9,20 +9,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/minted"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 // recordsCalled finds the credentials of a contract's user: by its printed name, its principal, its actor, its lifecycle or its endpoint. It
 // refuses a name that several principals share, and one that only the plane can revoke for good.
 func (r *resolver) recordsCalled(name string) ([]keydir.Issued, error) {
-	found := slice.Filter(r.records, func(i keydir.Issued) bool {
-		printed := minted.PrintedName(r.Contract, i)
-		_, values, _ := strings.Cut(printed, " ")
-		names := []string{printed, values, minted.TagOf(i, "principal"), minted.TagOf(i, "actor"), minted.TagOf(i, "uid"), minted.TagOf(i, "endpoint")}
-		return name != "" && slices.Contains(names, name)
-	})
+	found := slice.Filter(r.records, func(i keydir.Issued) bool { return name != "" && slices.Contains(minted.NamesOf(r.Contract, i), name) })
 	names := minted.HolderNames(found)
 	gap, err := r.Dir.Gap(r.Name)
 	if err != nil {
@@ -47,10 +42,11 @@ func (r *resolver) recordsCalled(name string) ([]keydir.Issued, error) {
 
 // whoKnows returns the hint for a name that is not on record.
 func (r *resolver) whoKnows(name string) string {
-	if g, err := r.Dir.Gap(r.Name); err == nil && g.Open(r.Env.Now()) {
-		return space.DescribeGap(g) + `: revoke the user's file, or "*"; ` + r.whoRevokes(name)
-	} else if errors.Is(r.CheckCurrent(), keydir.ErrSuperseded) {
+	if errors.Is(r.CompareRevisions(false), keydir.ErrSuperseded) {
 		return "this copy of the directory is outdated: use the current one, or revoke the user's file"
+	}
+	if doubts := condition.Read(r.Facts(), condition.RevokeByRecord, condition.FailAfter); len(doubts) > 0 {
+		return doubts[0].Err.Error() + `: revoke the user's file, or "*"; ` + r.whoRevokes(name)
 	}
 	return r.whoRevokes(name)
 }
@@ -61,7 +57,7 @@ func (r *resolver) whoRevokes(name string) string {
 	system, _ := r.Dir.ListCreds("") // without the list, the hint is only less exact
 	switch {
 	case r.Dir.Guest() && (slices.Contains(system, name) || name == "cotalctl-rescue"):
-		return "it is a system credential: " + space.ReplaceSystem(r.Dir)
+		return "it is a system credential: " + condition.HowToReplaceSystem(r.Dir)
 	case slices.Contains(system, name) || name == "cotalctl-rescue":
 		return "it is a system credential: cotalctl rotate system replaces them all"
 	case r.Info.Plane:

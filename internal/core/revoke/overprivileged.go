@@ -2,29 +2,54 @@ package revoke
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/minted"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// Overprivileged plans to revoke the space's outdated credentials. A later credential of the same key stays valid.
+// Overprivileged plans to revoke the credentials that have more than the space's contract gives. A later credential of the same key stays
+// valid. It names the users who would have no credential left.
 func Overprivileged(s *space.Space) (*space.Change, error) {
 	all, err := minted.OverprivilegedIn(s.Dir, s.Name, s.Env.Now())
 	if err != nil {
 		return nil, err
 	}
-	space.WarnChanged(s.Env, s.Recorded, s.Version)
-	denial := keydir.RevocationSet{Users: map[string]jwt.RevocationList{}, Exact: true}
+	warnOfRecords(s)
+	set := keydir.RevocationSet{Users: map[string]jwt.RevocationList{}, Exact: true}
 	for _, o := range all {
-		if denial.Users[o.Account] == nil {
-			denial.Users[o.Account] = jwt.RevocationList{}
+		if set.Users[o.Account] == nil {
+			set.Users[o.Account] = jwt.RevocationList{}
 		}
-		denial.Users[o.Account].Revoke(o.User, time.Unix(o.IssuedAt, 0))
-		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s needs a new credential\n", o.Name)
+		set.Users[o.Account].Revoke(o.User, time.Unix(o.IssuedAt, 0))
 	}
-	return changeOf(s, denial)
+	for _, name := range lockedOut(s, all, set) {
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s needs a new credential\n", name)
+	}
+	change, err := changeOf(s, set)
+	if err != nil {
+		return nil, err
+	}
+	change.Missed = func() error {
+		return condition.FailureAfter(s.Facts(), condition.RevokeByRecord, "the outdated credentials on record are revoked")
+	}
+	return change, nil
+}
+
+// lockedOut names the users of the overprivileged credentials who have no other one in the same account after the revocation.
+func lockedOut(s *space.Space, all []minted.Overprivileged, set keydir.RevocationSet) (names []string) {
+	remaining := slices.DeleteFunc(space.Logger{Space: s}.Valid(), set.Revokes)
+	holders := minted.HoldersOf(s.Contract, remaining)
+	for _, o := range all {
+		if !holders.Replaced(o.Issued) || holders.Anonymous(o.Issued) {
+			names = append(names, o.Name)
+		}
+	}
+	return sorted.Set(names)
 }

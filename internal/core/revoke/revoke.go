@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/minted"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -86,6 +87,9 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 			fmt.Fprintln(s.Env.Notes, "cotalctl: note: if the callout has a reader, logins that require an entry fail until cotalctl callout provision renews it")
 		}
 	}
+	if slices.ContainsFunc(all, func(r *Revocation) bool { return r.target.named }) {
+		warnOfRecords(s)
+	}
 	plan, err := planOf(s, planned)
 	if err != nil {
 		return nil, err
@@ -115,6 +119,22 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 	}), noteOthers(s, t, records)
 }
 
+// warnOfRecords prints the warnings for a revocation that searches the records. A plan also gets one for each condition that would make
+// the revocation fail.
+func warnOfRecords(s *space.Space) {
+	facts := s.Facts()
+	rules := []condition.Rule{condition.Warn}
+	if facts.PlanOnly {
+		rules = append(rules, condition.FailAfter)
+		if err := s.CompareRevisions(false); errors.Is(err, keydir.ErrSuperseded) { // the plan reports other errors
+			facts.Superseded = err
+		}
+	}
+	for _, f := range condition.Read(facts, condition.RevokeByRecord, rules...) {
+		s.Servers.Say("warning: " + f.String())
+	}
+}
+
 // confirm fails unless a revocation has shut its user out. A name covers only the keys that the directory knows.
 func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	done := "the recorded credentials of " + r.User + " are revoked"
@@ -123,11 +143,17 @@ func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 		return s.EndUnrecordedPeriod(false)
 	case !r.target.named:
 		return nil
-	case s.Servers.Result.Superseded != nil:
-		return exit.Refused(fmt.Errorf("%s, but %w, and the user may have newer ones", done, keydir.ErrSuperseded),
-			"run it again from the copy that last changed the space, or revoke the user's file")
 	}
-	return space.CheckGap(s.Dir, s.Name, s.Env.Now(), done)
+	if err := condition.FailureAfter(s.Facts(), condition.RevokeByRecord, done); err != nil {
+		return err
+	}
+	left, err := minted.StillValid(s.Dir, s.Name, r.target.unsure)
+	left = slice.Filter(left, func(i keydir.Issued) bool { return !slices.Contains(r.target.users, i.User) })
+	if len(left) > 0 {
+		return exit.Refused(fmt.Errorf("%s, but the profile's tags have changed, and %s may be the same user", done, minted.Describe(left[0])),
+			"if so, revoke these keys too: "+strings.Join(minted.Keys(left), ", "))
+	}
+	return err
 }
 
 // usersElsewhere returns a function that fails for a key which is not among the space's records, but on record in another space of the
@@ -160,21 +186,21 @@ var ErrStopped = errors.New("an earlier one failed")
 
 // noteOthers lists the other credentials of the revoked users. These have their own keys, so they keep working.
 func noteOthers(s *space.Space, t revokeTarget, records []keydir.Issued) error {
-	holders := map[string]bool{}
-	for _, cred := range t.given {
-		holders[minted.HolderOf(cred)] = len(minted.TagsWithout(cred, minted.Generations...)) > 0 // without tags the holder is unknown
+	if len(t.given) == 0 {
+		return nil
 	}
-	names := map[string]bool{} // listed users of one profile may have the same tags
-	for _, i := range records {
-		if _, revoked := slices.BinarySearch(t.users, i.User); revoked {
-			names[i.Name] = true
+	holders := minted.HoldersOf(s.Contract, records)
+	onRecord := slice.Group(records, func(i keydir.Issued) string { return i.User })
+	var others []keydir.Issued
+	for _, cred := range t.given {
+		if recorded := onRecord[cred.User]; recorded != nil { // a record also has the user's name
+			cred = recorded[0]
+		}
+		if same, unsure := holders.Same(cred); !holders.Anonymous(cred) {
+			others = slices.Concat(others, same, unsure)
 		}
 	}
-	others := slice.Filter(records, func(i keydir.Issued) bool {
-		_, revoked := slices.BinarySearch(t.users, i.User)
-		return !revoked && holders[minted.HolderOf(i)] && (len(names) == 0 || names[i.Name] || i.Alias != "" && names[i.Alias])
-	})
-	others, err := minted.StillValid(s.Dir, s.Name, others)
+	others, err := minted.StillValid(s.Dir, s.Name, slice.Filter(others, func(i keydir.Issued) bool { return !slices.Contains(t.users, i.User) }))
 	if len(others) > 0 {
 		keys := minted.Keys(others)
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: the user has other credentials, which stay valid: %s\n", strings.Join(keys, ", "))

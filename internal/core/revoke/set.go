@@ -18,7 +18,7 @@ func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, name
 	d := keydir.RevocationSet{Users: map[string]jwt.RevocationList{}, Keys: t.users, Given: t.given}
 	gap, err := s.Dir.Gap(s.Name)
 	if err == nil {
-		err = s.CheckCurrent()
+		err = s.CompareRevisions(false)
 	}
 	stale := errors.Is(err, keydir.ErrSuperseded)
 	if err != nil && !stale {

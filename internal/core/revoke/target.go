@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/nats-io/jwt/v2"
@@ -15,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/minted"
@@ -24,9 +26,10 @@ import (
 
 // revokeTarget is whom the arguments of a revocation stand for.
 type revokeTarget struct {
-	users []string        // public keys, or "*"; sorted
-	given []keydir.Issued // the credentials in the files that were named
-	named bool            // the argument is a name, which covers only the keys on record
+	users  []string        // public keys, or "*"; sorted
+	given  []keydir.Issued // the credentials in the files that were named
+	unsure []keydir.Issued // credentials that may belong to the named user; they are not revoked
+	named  bool            // the argument is a name, which covers only the keys on record
 }
 
 // resolver finds the users that an argument stands for. It reads the accounts once, however many users are revoked.
@@ -36,13 +39,15 @@ type resolver struct {
 	records []keydir.Issued
 	roster  *keydir.Roster
 
-	named     []keydir.Issued   // the credentials that have a name, with a listed user's expired ones: apply would renew those
+	named     []keydir.Issued // the credentials that have a name, with a listed user's expired ones: apply would renew those
+	users     func() *minted.Users
 	accountOf map[string]string // the names of the space's accounts, by public key
 }
 
 func newResolver(s *space.Space, chosen []string, records []keydir.Issued, roster *keydir.Roster) (*resolver, error) {
 	r := &resolver{Space: s, chosen: chosen, records: records, roster: roster, accountOf: map[string]string{}}
 	r.named = slice.Filter(append(roster.Records(), records...), func(i keydir.Issued) bool { return i.Name != "" || i.Alias != "" })
+	r.users = sync.OnceValue(func() *minted.Users { return minted.UsersOf(s.Contract, records) })
 	for _, name := range s.Topology.Accounts {
 		a, err := s.Account(name)
 		if err != nil {
@@ -118,21 +123,27 @@ func (r *resolver) byNameOrID(name string) (revokeTarget, error) {
 	if err != nil || !r.Contract.Policy || encoded == name {
 		return named, err
 	}
-	minted, err := r.byName(encoded)
+	byID, err := r.byName(encoded)
 	switch {
 	case len(named.users) == 0:
-		return minted, err
-	case len(minted.users) == 0:
+		return byID, err
+	case len(byID.users) == 0:
 		return named, nil
 	}
 	return revokeTarget{}, exit.Usage(fmt.Errorf("%q is the name of one user and the id of another; nobody was revoked", name),
-		"revoke by key: the name has "+strings.Join(named.users, ", ")+", and the id "+strings.Join(minted.users, ", "))
+		"revoke by key: the name has "+strings.Join(named.users, ", ")+", and the id "+strings.Join(byID.users, ", "))
 }
 
 func (r *resolver) byName(name string) (revokeTarget, error) {
 	creds, err := r.recordsOf(name)
 	if err != nil {
 		return revokeTarget{}, err
+	}
+	var unsure []keydir.Issued
+	for _, cred := range slices.Clone(creds) { // the user may have credentials with other tags, and so with another name
+		same, maybe := r.users().Same(cred)
+		creds = append(creds, slice.Filter(same, func(i keydir.Issued) bool { return !r.passedOn(i) })...)
+		unsure = append(unsure, maybe...)
 	}
 	for _, cred := range creds {
 		if cred.Account == r.Dir.SystemAccount() { // its key may have been replaced since, which has ended it
@@ -142,7 +153,7 @@ func (r *resolver) byName(name string) (revokeTarget, error) {
 			return revokeTarget{}, err
 		}
 	}
-	return revokeTarget{users: minted.Keys(creds), named: true}, nil
+	return revokeTarget{users: minted.Keys(creds), named: true, unsure: unsure}, nil
 }
 
 // recordsOf finds the credentials of a name, whether apply or mint has issued them.
@@ -157,13 +168,15 @@ func (r *resolver) recordsOf(name string) ([]keydir.Issued, error) {
 		}
 	}
 	return slice.Filter(r.named, func(i keydir.Issued) bool {
-		if hasName := i.Name == name || i.Name == alias || i.Alias == name; !hasName || name == "" {
-			return false
-		}
-		holder := r.roster.NameOf(i.User)
-		passedOn := holder != "" && holder != i.Name // the key now belongs to another listed user
-		return !passedOn
+		hasName := i.Name == name || i.Name == alias || i.Alias == name
+		return hasName && name != "" && !r.passedOn(i)
 	}), nil
+}
+
+// passedOn reports whether a credential's key now belongs to another listed user.
+func (r *resolver) passedOn(i keydir.Issued) bool {
+	holder := r.roster.NameOf(i.User)
+	return holder != "" && holder != i.Name
 }
 
 // checkOurs fails unless a credential belongs to one of the chosen accounts or to the space's system keys.
@@ -175,7 +188,7 @@ func (r *resolver) checkOurs(cred keydir.Issued) error {
 	case inSpace:
 		return exit.Refused(fmt.Errorf("user %s is not in account %s", cred.User, r.chosen[0]), "leave --account out")
 	case cred.Account == r.Dir.SystemAccount():
-		return exit.Refused(fmt.Errorf("user %s is in the system account, not in space %s", cred.User, r.Name), space.ReplaceSystem(r.Dir))
+		return exit.Refused(fmt.Errorf("user %s is in the system account, not in space %s", cred.User, r.Name), condition.HowToReplaceSystem(r.Dir))
 	}
 	return exit.Refused(fmt.Errorf("user %s is in account %s, which does not belong to space %s", cred.User, cred.Account, r.Name),
 		"name its space with --space, or its directory with --dir")

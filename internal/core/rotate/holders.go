@@ -6,6 +6,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/minted"
@@ -21,22 +22,22 @@ type keyHolders struct {
 
 // holders sorts unexpired credentials by whether a key rotation would leave their user without one. It ignores revoked and
 // fetched ones.
-func holders(records []keydir.Issued, revoked jwt.RevocationList, r *keydir.Rotation) keyHolders {
+func holders(c *contract.Contract, records []keydir.Issued, revoked jwt.RevocationList, r *keydir.Rotation) keyHolders {
 	var h keyHolders
-	fresh := map[string]bool{}
-	var old []keydir.Issued
+	var fresh, old []keydir.Issued
 	for _, i := range records {
 		switch {
 		case i.Fetched || jwtplan.IsRevoked(revoked, i):
 		case i.Issuer == r.New:
-			fresh[minted.HolderOf(i)] = true
-			h.fresh++
+			fresh = append(fresh, i)
 		case i.Issuer == r.Old:
 			old = append(old, i)
 		}
 	}
+	h.fresh = len(fresh)
+	renewed := minted.HoldersOf(c, fresh)
 	for _, i := range old {
-		if fresh[minted.HolderOf(i)] {
+		if renewed.Replaced(i) {
 			h.replaced = append(h.replaced, i)
 		} else {
 			h.left = append(h.left, i)

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
@@ -44,7 +45,7 @@ func TestHolders(t *testing.T) {
 		{name: "everybody is revoked", records: list(old, next), revoked: jwt.RevocationList{jwt.All: 4}, fresh: 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			h := holders(tt.records, tt.revoked, r)
+			h := holders(&contract.Contract{}, tt.records, tt.revoked, r)
 			users := func(list []keydir.Issued) string {
 				var out []string
 				for _, i := range list {

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -33,9 +34,6 @@ func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change
 		return nil, nil, record.NoDir(req.Dir, keydir.ErrNotMade)
 	}
 	if err != nil {
-		return nil, nil, err
-	}
-	if err := space.RefuseGuest(d, "replace its key", "that is up to the operator's owner, and needs a restart of every server"); err != nil {
 		return nil, nil, err
 	}
 	s := space.NewSpace(env, req, space.ToReplaceOperator)
@@ -92,17 +90,17 @@ func planRoot(s *space.Space, change *space.Change, file string) error {
 	return nil
 }
 
-// checkRestartable refuses a new operator while a broker runs on the directory, or while servers elsewhere may be forgotten.
+// checkRestartable refuses a new operator while a broker runs on the directory, or while a condition forbids it.
 func checkRestartable(s *space.Space) error {
 	running, err := s.Dir.RunningBroker(s.Env.Context)
 	if err == nil && running != nil {
 		err = exit.Refused(fmt.Errorf("a broker runs on %s: %s", show.Path(s.Request.Dir), connect.Redacted(running.URL)),
 			"stop it first: it would keep trusting the old operator, and refuse every account that the new one signs")
 	}
-	if err == nil && s.Request.Server == "" {
-		err = s.Servers.CheckNoRemoteServers("")
+	if err != nil {
+		return err
 	}
-	return errors.Join(err, space.AllHere(s.Dir))
+	return s.Check(condition.ReplaceOperator)
 }
 
 func planOperator(s *space.Space) (*space.Change, error) {
@@ -128,7 +126,7 @@ func planOperator(s *space.Space) (*space.Change, error) {
 	}
 	for _, a := range all {
 		if err := s.Dir.CheckCurrent(a, held); err != nil && !s.Request.Offline {
-			return nil, exit.Refused(errors.Unwrap(err), "use that copy; if a thief of the operator key made the change, use --offline")
+			return nil, condition.Refusal(condition.Facts{Dir: s.Dir, Superseded: err}, condition.ReplaceOperator)
 		} else if err != nil {
 			actions[0].Diff = append(actions[0].Diff, "warning: the servers have a later version of account "+a.Name+", of which only the revocations stay")
 		}

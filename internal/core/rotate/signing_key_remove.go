@@ -75,7 +75,7 @@ func addEndedCredentials(s *space.Space, k *keyRotation, act *provision.Action, 
 	if err != nil {
 		return err
 	}
-	h := holders(records, k.account.Claims.Revocations, k.rotation)
+	h := holders(s.Contract, records, k.account.Claims.Revocations, k.rotation)
 	for _, i := range h.replaced {
 		act.Diff = append(act.Diff, "invalidates "+minted.Describe(i)+" whose user has a credential from the new key")
 	}

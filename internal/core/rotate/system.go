@@ -1,7 +1,6 @@
 package rotate
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,21 +20,11 @@ import (
 
 // System replaces the signing key of the system account and every system credential.
 func System(s *space.Space) (*space.Change, error) {
-	if err := space.RefuseGuest(s.Dir, "replace the keys of its system account", space.ReplaceSystem(s.Dir)); err != nil {
-		return nil, err
-	}
 	if err := s.MissedServers(); err != nil {
 		return nil, err
 	}
 	if err := record.RequireRole(s.Contract, contract.RolePushClaims); err != nil {
 		return nil, err
-	}
-	all, _ := s.Dir.Accounts() // a damaged account must not block the replacement of a leaked key
-	for _, a := range all {
-		held, err := s.Servers.JWTsOf(a.Public)
-		if err = cmp.Or(err, s.Dir.CheckCurrent(a, held)); err != nil { // a stale copy would lock out the current one
-			return nil, err
-		}
 	}
 	old, err := s.Dir.ListCreds("")
 	if err != nil {

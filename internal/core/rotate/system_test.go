@@ -25,7 +25,7 @@ func TestRotateSystemKeepsOtherSpacesCredentials(t *testing.T) {
 		provisionSpace(t, env, req)
 	}
 	natstest.OK(t, os.WriteFile(filepath.Join(req.Dir, "creds", "undeclared.creds"), nil, 0o600))
-	s, err := space.Open(env, req, space.ToRotate)
+	s, err := space.Open(env, req, space.ToReplaceSystem)
 	natstest.OK(t, err)
 	defer s.Close()
 	change, err := System(s)

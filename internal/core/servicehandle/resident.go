@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -34,12 +35,12 @@ func Open(env *space.Env, req space.Request) (r *Resident, err error) {
 	if r.Dir, r.record, err = record.Open(req.Dir, req.Name); err != nil {
 		return nil, err
 	}
-	if err := r.record.Here(); err != nil && !req.Away {
+	facts := condition.Facts{Dir: r.Dir, Spaces: []record.Record{r.record}, Resumes: req.Away}
+	if err := condition.Check(facts, condition.Sign, env.Notes); err != nil {
 		return nil, err
 	}
 	r.Name, r.req.Name = r.record.Space, r.record.Space
 	r.Contract, r.Topology, r.version, err = space.LoadProvisioned(env, req.Choice, r.record)
-	space.WarnChanged(env, r.record, r.version)
 	return r, err
 }
 

@@ -378,3 +378,13 @@ func (s *Space) CheckCalloutName() error {
 	}
 	return nil
 }
+
+// AccountWithServerJWTs returns an account and the servers' JWTs of it.
+func (s *Space) AccountWithServerJWTs(name string) (*keydir.Account, []string, error) {
+	a, err := s.Account(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	held, err := s.Servers.JWTsOf(a.Public)
+	return a, held, err
+}

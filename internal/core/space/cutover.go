@@ -57,9 +57,6 @@ func (p *spacePlanner) cutRefusals() ([]provision.Action, error) {
 
 // DeleteOld deletes the durables that block the switch to a new contract. Open the space with the contract that it is leaving.
 func (s *Space) DeleteOld(cut *contract.Cutover) (*Change, error) {
-	if err := s.Servers.CheckStreamsAreLocal(); err != nil {
-		return nil, err
-	}
 	actions, err := s.oldDurables(cut)
 	plan := NewPlan(s.Name, actions...)
 	return s.NewChange(plan, func() error { return s.applyPlan(plan) }), err
@@ -112,7 +109,7 @@ type Enforced struct {
 func (s *Space) Enforced(account string) (*Enforced, error) {
 	v := &s.Servers
 	if v.Broker != nil {
-		return &Enforced{}, v.CheckStreamsAreLocal()
+		return &Enforced{}, nil
 	}
 	if err := target.InTurn(v.connectDoctor, v.LinkAll); err != nil {
 		return nil, err

@@ -39,6 +39,7 @@ type Dialer struct {
 	renews    *renewal          // of a command that has opened a space, and may have the directory's lock; else nil
 	fitIDs    []string          // servers that passed the doctor; nil if the doctor did not run
 	connected map[string]string // names of the servers connected to so far, by id
+	clustered bool              // one of those servers is in a cluster
 }
 
 // NewDialer returns a dialer for the servers that req names. For a connection to the system account alone, s needs only its directory.
@@ -192,6 +193,7 @@ func (d *Dialer) checkExamined(nc *nats.Conn) error {
 		d.connected = map[string]string{}
 	}
 	d.connected[id] = nc.ConnectedServerName()
+	d.clustered = d.clustered || nc.ConnectedClusterName() != ""
 	if d.fitIDs == nil || slices.Contains(d.fitIDs, id) {
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
@@ -146,7 +147,7 @@ func (s *Space) CheckFitness() (err error) {
 	case s.Servers.Broker != nil && (r.Servers > 1 || len(r.Cluster) > 0):
 		return exit.Usage(fmt.Errorf("--servers and --cluster need running servers, but no server runs on %s", show.Path(s.Request.Dir)),
 			"name a server with --server URL")
-	case s.Servers.Broker != nil && s.Info.Replicas > 1 && !s.Servers.applying: // the broker would reject the first stream, or duplicate the cluster's space
+	case s.Servers.Broker != nil && s.Info.Replicas > 1 && s.Servers.kind != condition.Apply: // the broker would reject the first stream, or duplicate the cluster's space
 		return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s and the embedded broker is a single server",
 			s.Name, s.Info.Replicas, show.Path(s.Request.Dir)), "name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
 	case s.Servers.Broker != nil:

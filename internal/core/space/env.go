@@ -3,16 +3,14 @@ package space
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"path/filepath"
+	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
-	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // Env holds the clock, randomness and output that the calling program provides.
@@ -65,17 +63,11 @@ func ReportStep(e *Env, a provision.Action) {
 }
 
 // WarnCopied warns if server.conf names the files of another directory. The hint names the given space, or the first one for "".
+//
+// Deprecated: every command warns of this itself.
 func (e *Env) WarnCopied(d *keydir.Dir, space string) {
-	from := d.CopiedFrom()
-	if from == "" {
-		return
-	}
-	if names, err := d.Spaces(); err == nil && space == "" && len(names) > 0 {
-		space = names[0]
-	}
-	at := show.Path(d.Path())
-	fmt.Fprintf(e.Notes, "cotalctl: warning: %s names the keys and stores of another directory, %s: do not start nats-server with it until "+
-		"cotalctl provision space %s --dir %s has rewritten it\n", filepath.Join(at, "server.conf"), show.Path(from), space, show.Arg(at))
+	facts := condition.OfDirectory(d, time.Time{}, strings.Fields(space)...)
+	condition.Find(condition.Relocated, facts).Warn(e.Notes)
 }
 
 // EnterWithoutPlane enters the recorded host credentials of a space in its ledger while no plane runs.
@@ -93,15 +85,4 @@ func EnterInLedger(ctx context.Context, e *Env, req Request) error {
 	own.Context = ctx
 	own.batch = nil
 	return e.enter(&own, req)
-}
-
-// WarnChanged warns if the contract's file is not the version that a command uses.
-func WarnChanged(e *Env, rec record.Record, version string) {
-	if version == "" {
-		return
-	}
-	if texts, policy := record.ContractFiles(rec.Contract); len(texts) > 0 && keydir.ContractVersion(texts, policy) != version {
-		fmt.Fprintf(e.Notes, "cotalctl: warning: %s has changed since space %s was provisioned, and the change does not count before cotalctl provision space %[2]s\n",
-			show.Path(rec.Contract), rec.Space)
-	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -201,7 +202,7 @@ func (j *joining) replaceSigner() error {
 	}
 	return Edit(j.Env, j.Request.Dir, j.Request.Timeout, func(d *keydir.Dir) error {
 		all, err := d.Accounts()
-		if err := cmp.Or(err, AllHere(d)); err != nil {
+		if err := cmp.Or(err, condition.Find(condition.Migrating, condition.OfDirectory(d, j.Env.Now())).Refusal()); err != nil {
 			return err
 		}
 		held := slices.Clone(j.held)
@@ -340,22 +341,6 @@ func dateOf(token string) int64 {
 	var claims jwt.ClaimsData
 	_ = keydir.Payload(token, &claims) // it was decoded before
 	return claims.IssuedAt
-}
-
-// ReplaceSystem names the command that replaces a directory's system credentials.
-func ReplaceSystem(d *keydir.Dir) string {
-	if d.Guest() {
-		return "to replace them all, run nsc edit account SYS --rm-sk " + d.GuestKey() + ", push it, and run provision space with --operator or --creds"
-	}
-	return "cotalctl rotate system replaces every system credential"
-}
-
-// RefuseGuest returns an error if d is a guest. what says what only the operator's owner can do.
-func RefuseGuest(d *keydir.Dir, what, hint string) error {
-	if !d.Guest() {
-		return nil
-	}
-	return exit.Refused(fmt.Errorf("%s is under operator %s, and cannot %s", show.Path(d.Path()), d.OperatorName(), what), hint)
 }
 
 // LostKey explains why the servers refuse a directory's system credential. It returns other errors as they are.

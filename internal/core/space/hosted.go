@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/record"
@@ -39,6 +40,11 @@ func Host(env *Env, d *keydir.Dir, anyway bool) (*Hosted, error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := applyWaiting(env, d, name); err != nil && !anyway {
+			return nil, err
+		} else if err != nil {
+			fmt.Fprintf(env.Notes, "cotalctl: warning: %s\n", err)
+		}
 		rec := record.Record{info, d.Path(), name}
 		c := loaded[rec.Contract]
 		if c == nil || rec.Name != "" && rec.Name != c.Name {
@@ -58,6 +64,15 @@ func Host(env *Env, d *keydir.Dir, anyway bool) (*Hosted, error) {
 		h.spaces = append(h.spaces, hosted{rec, c})
 	}
 	return h, nil
+}
+
+// applyWaiting writes the revocations that wait into the accounts, because a server starts with the accounts as the directory has them.
+func applyWaiting(env *Env, d *keydir.Dir, name string) error {
+	if err := WriterOf(env, d, name, 0).ApplyWaiting(env.Context); err != nil {
+		return exit.Failed(fmt.Errorf("a revocation waits in space %s, and cannot be written into its accounts: %w", name, err),
+			"run cotalctl provision space "+name+", and then this again")
+	}
+	return nil
 }
 
 // Options returns server options that satisfy the contracts of all spaces.

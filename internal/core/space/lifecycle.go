@@ -58,9 +58,6 @@ func (s *Space) KeepsRecords(lifecycle string) bool {
 
 // holder reads and checks the parameters of the user that a lifecycle is provisioned for.
 func (s *Space) holder(lifecycle string, params record.Params) (compile.Input, error) {
-	if err := s.Servers.CheckStreamsAreLocal(); err != nil {
-		return compile.Input{}, err
-	}
 	decl, ok := s.Contract.Lifecycles[lifecycle]
 	if !ok {
 		return compile.Input{}, exit.Failed(fmt.Errorf("contract %s declares no lifecycle %q", s.Contract.Name, lifecycle), "")

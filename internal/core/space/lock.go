@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/record"
@@ -144,6 +145,7 @@ func (s *Space) Update(edit func(accounts.Locked) error) error {
 	return s.Writer().Update(s.Env.Context, edit)
 }
 
+// ReadRecord reads space.yaml into s.Recorded. It fails for a condition that forbids the command whatever its servers are.
 func (s *Space) ReadRecord() (err error) {
 	if s.Recorded, err = record.Read(s.Request.Dir, s.Name); err != nil {
 		return err
@@ -151,5 +153,5 @@ func (s *Space) ReadRecord() (err error) {
 	if s.Request.Away && s.Name != "" {
 		return s.checkNotCopying()
 	}
-	return s.Recorded.Here()
+	return condition.Refusal(condition.Facts{Dir: s.Dir, Spaces: []record.Record{s.Recorded}}, s.Servers.kind)
 }

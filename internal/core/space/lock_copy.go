@@ -10,20 +10,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
-	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
-
-// AllHere fails if any space is moving, moved or being restored. Signing its accounts again would reopen them to clients.
-func AllHere(d *keydir.Dir) error {
-	names, err := d.Spaces()
-	for _, name := range names {
-		if info, _ := d.Space(name); info.Away != "" { // an unreadable record counts as unmarked
-			return exit.Refused(fmt.Errorf("space %s is away, and this command would reopen its accounts: %s", name, info.Away),
-				"finish its move or restore, or drop an old copy with cotalctl space move "+name+" --drop")
-		}
-	}
-	return err
-}
 
 // copyLock is held while the streams of a space that is away are copied. It exists only during the copy, or after a kill.
 func (s *Space) copyLock() string { return filepath.Join(s.Dir.Path(), "spaces", s.Name, "copy.lock") }

@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
@@ -124,7 +125,11 @@ const restoreTime = 10 * time.Second
 // Restore recreates all streams and durables with memory storage in a broker that has just started. A failure is only a warning: the
 // space's file streams still work, and provision creates the rest.
 func (h *Hosted) Restore(env *Env, broker *embedded.Server) {
+	elsewhere, unread := h.dir.Servers()
 	for _, hosted := range h.spaces {
+		if unread == nil && len(elsewhere) == 0 { // the directory's only server has just loaded the accounts
+			keydir.NotPushedFlag.Set(h.dir, hosted.Space, false)
+		}
 		if hosted.Away != "" || hosted.Replicas > 1 || !keepsMemory(hosted.contract) { // a replicated space lives on a cluster, not on this broker
 			continue
 		}

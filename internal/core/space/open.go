@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/record"
@@ -15,13 +16,17 @@ import (
 // Purpose is what a space is opened for.
 type Purpose int
 
-// The purposes. Those from toApply on have steps of their own, between which they plan.
+// The purposes. [Open] does not take the last three, whose commands open the space in steps of their own.
 const (
-	ToEdit      Purpose = iota // a space that was provisioned before
-	ToProvision                // it makes the directory if that is missing
+	ToEdit      Purpose = iota // change the durables or the scoped keys of a space that was provisioned before
+	ToProvision                // make the directory too, if it is missing
+	ToAdopt
+	ToBackUp
 	ToRevoke
 	ToRotate
+	ToReplaceSystem
 	ToMove // a broker must run, and all its servers must answer
+	ToUndoRestore
 	toInspect
 	ToSetUpCallout
 	ToApply
@@ -31,21 +36,27 @@ const (
 
 // traits are the ways in which the purposes differ.
 type traits struct {
-	noWait   bool // it waits for no other command and no slow server, and goes on without a contract that fails to load
-	strict   bool // the servers must be counted, even with --skip-doctor, and their clocks must agree
-	applying bool // the command has the flags of apply
-	rekeys   bool // the directory's key is being replaced, so the servers need not trust it
+	kind   condition.Kind
+	noWait bool // it waits for no other command and no slow server, and goes on without a contract that fails to load
+	strict bool // the servers must be counted, even with --skip-doctor, and their clocks must agree
+	rekeys bool // the directory's key is being replaced, so the servers need not trust it
 }
 
 var purposes = map[Purpose]traits{
-	ToRevoke:          {noWait: true, strict: true},
-	ToRotate:          {strict: true},
-	ToMove:            {strict: true},
-	toInspect:         {noWait: true},
-	ToSetUpCallout:    {strict: true, applying: true},
-	ToApply:           {applying: true},
-	ToRestore:         {strict: true},
-	ToReplaceOperator: {strict: true, rekeys: true},
+	ToEdit:            {kind: condition.Stores},
+	ToProvision:       {kind: condition.Provision},
+	ToAdopt:           {kind: condition.Restore},
+	ToBackUp:          {kind: condition.Backup},
+	ToRevoke:          {kind: condition.RevokeKey, noWait: true, strict: true},
+	ToRotate:          {kind: condition.Keys, strict: true},
+	ToReplaceSystem:   {kind: condition.ReplaceSystem, strict: true},
+	ToMove:            {kind: condition.Move, strict: true},
+	ToUndoRestore:     {kind: condition.Restore, strict: true},
+	toInspect:         {kind: condition.Stores, noWait: true},
+	ToSetUpCallout:    {kind: condition.Apply, strict: true},
+	ToApply:           {kind: condition.Apply},
+	ToRestore:         {kind: condition.Restore, strict: true},
+	ToReplaceOperator: {kind: condition.ReplaceOperator, strict: true, rekeys: true},
 }
 
 // NewSpace is the only function that makes a Space.
@@ -54,23 +65,27 @@ func NewSpace(env *Env, req Request, p Purpose) *Space {
 	return &Space{Env: env, Request: req, Loaded: record.Loaded{Name: req.Name}, Servers: Servers{traits: purposes[p], began: time.Now()}}
 }
 
-// Open returns a space with its contract, its directory and its broker. The caller closes it.
+// Open returns a space with its contract, its locked directory and its broker. It fails if a condition of the deployment forbids the
+// purpose. The caller closes the space.
 func Open(env *Env, req Request, p Purpose) (*Space, error) {
 	s := NewSpace(env, req, p)
 	v := &s.Servers
-	steps := []func() error{s.loadRecorded, s.Start}
+	running := func() error { return CheckRunning(env, req) }
+	check := func() error { return s.Check(v.kind) }
+	var steps []func() error
 	switch p {
-	case ToProvision:
-		steps = []func() error{s.prepare}
+	case ToProvision, ToAdopt:
+		steps = []func() error{s.prepare, check}
 	case ToRevoke:
-		steps = append(steps, v.CheckTrustReachesServers, v.CheckAccess, v.link)
-	case ToRotate:
-		steps = append(steps, v.CheckTrustReachesServers, v.CheckAccess, v.LinkAll)
+		steps = []func() error{s.loadRecorded, s.Start, check, v.CheckAccess, v.link}
+	case ToRotate, ToReplaceSystem, ToUndoRestore, ToSetUpCallout:
+		steps = []func() error{s.loadRecorded, s.Start, v.CheckAccess, check, v.LinkAll}
 	case ToMove:
-		running := func() error { return CheckRunning(env, req) }
-		steps = []func() error{running, s.loadRecorded, s.Start, v.CheckTrustReachesServers, v.CheckAccess, v.LinkAll, v.Missed, func() error { return CheckMovable(s) }}
+		steps = []func() error{running, s.loadRecorded, s.Start, v.CheckAccess, v.LinkAll, v.Missed, check}
+	case toInspect: // the doctor lists the conditions itself
+		steps = []func() error{s.loadRecorded, s.Start}
 	default:
-		steps = append(steps, s.CheckFitness)
+		steps = []func() error{s.loadRecorded, s.Start, s.CheckFitness, check}
 	}
 	if err := target.InTurn(steps...); err != nil {
 		s.Close()
@@ -126,12 +141,4 @@ func CheckRunning(env *Env, req Request) error {
 		return err
 	}
 	return exit.Failed(fmt.Errorf("no broker runs on %s", show.Path(req.Dir)), "start it, or name its servers")
-}
-
-// CheckMovable keeps a stale directory from beginning a move, which it could not finish.
-func CheckMovable(s *Space) error {
-	if s.Info.Away != "" {
-		return nil
-	}
-	return s.CheckCurrent()
 }

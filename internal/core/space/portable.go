@@ -35,7 +35,7 @@ func WhilePortable(env *Env, dir string, read func() error) error {
 		if err := checkPortable(env, d); err != nil {
 			return err
 		}
-		if servers, _ := d.Servers(); slices.ContainsFunc(servers, func(s keydir.Server) bool { return s.By != contacted }) {
+		if servers, _ := d.Servers(); slices.ContainsFunc(servers, func(s keydir.Server) bool { return s.By != keydir.ByFlag }) {
 			fmt.Fprintf(env.Notes, "cotalctl: warning: earlier output of broker config names files in %s: print it again before a server restarts\n",
 				show.Path(dir))
 		}

@@ -13,7 +13,7 @@ import (
 // Provision plans the changes that make the space's accounts and their resources match the contract.
 func (s *Space) Provision() (*Change, error) {
 	p := &spacePlanner{Space: s, assessed: apply.NewPlan(s.Name, "")}
-	err := target.InTurn(s.Servers.CheckStreamsAreLocal, p.planHead, p.readVersions, p.planStores, p.assessStores, p.checkConsumers,
+	err := target.InTurn(p.planHead, p.readVersions, p.planStores, p.assessStores, p.checkConsumers,
 		p.planDirectory, p.assessGrants)
 	if err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (u *AccountUpdate) provision(plan *provision.Plan, system *SystemEdit) erro
 			return err
 		}
 	}
-	if err := u.WriteSystem(system); err != nil {
+	if err := u.StoreSystemKeys(system); err != nil {
 		return err
 	}
 	err := target.InTurn(u.Servers.PushAndVerify, u.Servers.CheckAdmitted, func() error { return u.applyPlan(plan) })

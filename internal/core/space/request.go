@@ -26,9 +26,7 @@ type Request struct {
 	Options  []nats.Option     // added to every connection
 	Creds    string            // system credential for pushing claims; "": the directory's
 	PlanOnly bool              // nothing may change, not even the directory
-	Streams  bool              // the command needs the servers' streams, so it cannot run offline
 	Offline  bool              // change only the directory, although it has external servers
-	Restart  bool              // an offline change needs a server restart; it cannot be pushed later
 	Fit      *FitRequest       // if set, the doctor runs first
 	CutFrom  string            // the old contract in a cutover
 	Unread   bool              // continue even if the contract fails to load
@@ -36,6 +34,9 @@ type Request struct {
 	Shared   bool              // the directory is a shared state, so the path of its contract may be that of another machine
 	Detached bool              // another run may be changing the directory elsewhere, so a revocation is only added beside its records
 	Away     bool              // continue even if the space is away
+
+	// Deprecated: the [Purpose] decides this.
+	Streams, Restart bool
 
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
 	AskPlane func(values map[string]any) error

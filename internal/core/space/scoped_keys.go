@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -28,10 +29,6 @@ type ScopedRequest struct {
 
 // ProvisionScoped plans to create a scoped key, or to update its template from the contract and the parameters.
 func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
-	if err := s.Servers.CheckStreamsAreLocal(); err != nil {
-		return nil, err
-	}
-	WarnChanged(s.Env, s.Recorded, s.Version)
 	profile, err := record.FindProfile(s.Contract, cmp.Or(r.Profile, r.Name))
 	if err != nil {
 		return nil, err
@@ -150,7 +147,7 @@ func (s *Space) DeprovisionScoped(name string) (*Change, error) {
 	if !ok {
 		return nil, record.NoScoped(s.Info, s.Name, name)
 	}
-	if err := s.Servers.CheckTrustReachesServers(); err != nil {
+	if err := s.Check(condition.Keys); err != nil {
 		return nil, err
 	}
 	s.Info = s.Info.WithScoped(name, nil)

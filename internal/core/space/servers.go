@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/brokers"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
@@ -35,6 +36,8 @@ type Servers struct {
 	Home     accounts.Link    // to the named broker; its connections are made on demand
 	Set      *brokers.Set     // nil until the named broker is counted, and if it cannot be
 
+	own      *keydir.Running     // the broker that runs on the directory, if the command goes to it
+	compared bool                // see [condition.Facts]
 	searched bool                // the other brokers are linked too
 	said     []string            // see say
 	Fitness  *Fitness            // nil if the doctor did not run
@@ -64,6 +67,7 @@ func (v *Servers) Start() error {
 		if v.NoServer {
 			return nil
 		}
+		v.own = running
 		v.url = running.URL
 	default:
 		if err := v.embed(); err != nil {
@@ -85,6 +89,7 @@ func (v *Servers) embed() error {
 	config.Port = -1
 	broker, err := embedded.Start(v.Env.Context, embedded.Options{Dir: v.Dir, Config: config, Stopping: v.Env.Stopping})
 	if running, ok := errors.AsType[*embedded.RunningError](err); ok {
+		v.own = &running.Running
 		v.url = running.Running.URL
 		return nil
 	}

@@ -38,6 +38,8 @@ func (v *Servers) PushToLinked() (err error) {
 		return v.WithRemedy(err)
 	}
 	v.Result.Lost = cmp.Or(v.Result.Lost, v.refreshCopies())
+	v.noteComparison(v.Result.Superseded)
+	v.NotePushed()
 	return nil
 }
 

@@ -18,12 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
-// The values of keydir.Server.By.
-const (
-	contacted = "--server"
-	byConfig  = "broker config"
-)
-
 // Record stores what a later command must know, so that it notices when its change would miss a server.
 func (v *Servers) Record() error { return v.remember(v.Req.Server) }
 
@@ -64,7 +58,7 @@ func (v *Servers) remember(urls string) error {
 // unrecorded returns the new ones among some addresses. A broker that runs on the directory itself needs no record.
 func (v *Servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Server, err error) {
 	for url := range strings.SplitSeq(connect.Redacted(urls), ",") {
-		server := keydir.Server{Address: servermemory.Address(url), By: contacted}
+		server := keydir.Server{Address: servermemory.Address(url), By: keydir.ByFlag}
 		if url != "" && !slices.Contains(known.Servers, server) {
 			fresh = append(fresh, server)
 		}
@@ -90,7 +84,7 @@ func (v *Servers) NoteSilent() error {
 	if err != nil || v.Set == nil || v.Req.stated.Servers > 0 || v.Set.Roll().HasGaps() {
 		return err
 	}
-	configured := slice.Filter(known.Servers, func(at keydir.Server) bool { return at.By == byConfig })
+	configured := slice.Filter(known.Servers, func(at keydir.Server) bool { return at.By == keydir.ByConfig })
 	var silent []string
 	for _, addresses := range [][]string{
 		slice.Map(configured, func(at keydir.Server) string { return at.Address }),
@@ -126,7 +120,7 @@ const recordWait = 2 * time.Second
 func RecordConfig(env *Env, dir, address, store string) error {
 	return Edit(env, dir, recordWait, func(d *keydir.Dir) error {
 		return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Locked) error {
-			return d.RecordServers(keydir.Server{Address: address, By: byConfig, Store: store})
+			return d.RecordServers(keydir.Server{Address: address, By: keydir.ByConfig, Store: store})
 		})
 	})
 }

@@ -24,6 +24,7 @@ func (v *Servers) AwaitOwnBroker() error {
 	return retry.For(ctx, limit, 50*time.Millisecond, func() (again bool, err error) {
 		if running := v.Dir.Serving(ctx); running != nil {
 			v.NoServer = false
+			v.own = running
 			v.url = running.URL
 			return false, target.InTurn(v.CheckAccess, v.link)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
@@ -36,4 +37,14 @@ func (s *Space) ConnectedUsers(acc *keydir.Account) ([]keydir.Issued, error) {
 			Expires: cmp.Or(u.Expires, credential.Never), Fetched: strings.HasSuffix(u.Client, SelfRenewing)}
 	}
 	return out, nil
+}
+
+// ReadAccounts returns the JWTs that the servers have for some accounts, by public key. It connects in the doctor role.
+func (d *Dialer) ReadAccounts(keys []string) (map[string][]string, error) {
+	nc, err := d.Doctor("")
+	if err != nil {
+		return nil, err
+	}
+	defer nc.Close()
+	return accounts.ReadAll(d.Env.Context, nc, d.Env.Now, keys)
 }

@@ -40,6 +40,7 @@ type Space struct {
 	joined        []provision.Action // what [Space.Join] has changed in the system account, or would
 	session       *provision.Session
 	accountWriter *accounts.Writer // see [Space.Writer]
+	checked       bool             // [Space.Conditions] has let the command begin
 	logged        bool             // the doctor's result is in the log
 	restored      bool             // restoreMemory has run
 }
@@ -61,9 +62,7 @@ func (s *Space) Close() {
 		s.session.Close()
 	}
 	s.Servers.Close()
-	if s.Dir != nil {
-		s.Env.WarnCopied(s.Dir, s.Name)
-	}
+	s.warnUnrepaired()
 	if s.ReleaseLock != nil {
 		s.ReleaseLock()
 	}

@@ -1,8 +1,10 @@
 package space
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -118,4 +120,29 @@ func MintSystem(e *Env, orders map[string]credential.Order) SystemMinter {
 		}
 		return out, nil
 	}
+}
+
+// AddPlaneCreds makes the system credentials of a space with a plane that the directory lacks. A directory has only those of the contract
+// that it was made for, and no backup has any. The files get a throwaway signer first; the renewal then signs them for the servers.
+func (s *Space) AddPlaneCreds() error {
+	present, err := s.Dir.ListCreds("")
+	if err != nil || !s.Info.Plane {
+		return err
+	}
+	missing := SystemProfiles(s.Contract, s.Topology, s.Name)
+	maps.DeleteFunc(missing, func(name string, _ credential.Order) bool { return slices.Contains(present, name) })
+	key, err := keydir.SystemSigner(s.Dir, s.Env.Rand)
+	if err != nil {
+		return err
+	}
+	defer key.Wipe()
+	texts, err := MintSystem(s.Env, missing)(keydir.SystemIssuer{Account: s.Dir.SystemAccount(), Key: key})
+	for _, name := range sorted.Keys(texts) {
+		err = cmp.Or(err, keydir.AddSystemCreds(s.Dir, name, texts[name]))
+	}
+	if err != nil {
+		return err
+	}
+	defer s.Writer().DropReadings()
+	return s.Servers.renewal().run(false)
 }

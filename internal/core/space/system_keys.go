@@ -66,7 +66,7 @@ func (s *Space) CheckSystem(e *SystemEdit) error {
 }
 
 // WriteSystem stores the keys of an edit, unless the directory has them.
-func (s *Space) WriteSystem(e *SystemEdit) error {
+func (s *Space) StoreSystemKeys(e *SystemEdit) error {
 	prefix := record.SystemRole(s.Name, "")
 	next := keydir.ScopesByRole(e.next, prefix)
 	if reflect.DeepEqual(next, keydir.ScopesByRole(e.Versions[0], prefix)) {
@@ -97,7 +97,7 @@ func (s *Space) WriteSystem(e *SystemEdit) error {
 
 // ApplySystem writes an edit, and returns once every server has it.
 func (s *Space) ApplySystem(e *SystemEdit) error {
-	if err := s.WriteSystem(e); err != nil {
+	if err := s.StoreSystemKeys(e); err != nil {
 		return err
 	}
 	return s.Servers.pushAndVerifySystem()

@@ -28,6 +28,11 @@ type contents struct {
 	Streams Inventory      `json:"streams"`
 }
 
+const (
+	contentsPart = "space.json"
+	maxContents  = 512 << 20 // bytes; an agent takes about 2,000
+)
+
 func streamPart(account string, i int) string { return fmt.Sprintf("streams/%s/%d", account, i) }
 
 // backupRound orders the snapshots of a running space. Streams that refer to messages come before the streams with those messages, so
@@ -44,9 +49,6 @@ func backupRound(s snapshot.Stream) int {
 
 // Export writes the space into a backup and commits it. The caller aborts the backup after an error. It also works after [Block].
 func Export(s *space.Space, w *backup.Writer) (backup.Manifest, error) {
-	if err := s.Servers.CheckStreamsAreLocal(); err != nil {
-		return backup.Manifest{}, err
-	}
 	if note, err := s.Dir.Restoring(s.Name); err != nil || note != nil && note.Stage < keydir.RestoreProven {
 		return backup.Manifest{}, cmp.Or(err, record.Record{s.Info, s.Request.Dir, s.Name}.Here())
 	}
@@ -159,7 +161,7 @@ func manifestStreams(s *space.Space, streams []snapshot.Stream) []backup.Stream 
 // addContract adds the contract as it was provisioned to the bundle, in the place where every release looks for it, and points the record at
 // that copy.
 func addContract(s *space.Space, b *keydir.Bundle) error {
-	from, to := record.Record{b.Info, s.Request.Dir, s.Name}, ownContract
+	from, to := record.Record{b.Info, s.Request.Dir, s.Name}, record.RestoredContract
 	if version, err := record.StoredVersion(from); err != nil {
 		return err
 	} else if version != "" {
@@ -169,11 +171,11 @@ func addContract(s *space.Space, b *keydir.Bundle) error {
 	if len(texts) == 0 {
 		return fmt.Errorf("the contract of space %s is not at %s", s.Name, from.Contract)
 	}
-	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return strings.HasPrefix(name, ownContract+"/") })
+	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return strings.HasPrefix(name, record.RestoredContract+"/") })
 	for name, text := range texts {
-		b.Files[path.Join(ownContract, name)] = text
+		b.Files[path.Join(record.RestoredContract, name)] = text
 		if policy {
-			to = path.Join(ownContract, name)
+			to = path.Join(record.RestoredContract, name)
 		}
 	}
 	b.Info.Contract = "./" + to

@@ -128,5 +128,6 @@ func unblockAccounts(s *space.Space) error {
 		}
 		s.Writer().Pushed(a.Name)
 	}
+	s.Servers.NotePushed()
 	return s.WriteConfig()
 }

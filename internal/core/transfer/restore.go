@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
@@ -35,8 +36,6 @@ type ImportRequest struct {
 	EndCredentials bool // revoke everything that was issued before the restore
 	Unplaced       bool // restore the streams without their placements
 	Remembered     bool // the user has not named the request's Server
-
-	Checked func(keydir.SpaceInfo) // gets the backup's record before anything changes; may be nil
 }
 
 // importer is a space that is being restored from a backup.
@@ -61,9 +60,6 @@ func Import(env *space.Env, req ImportRequest, r *backup.Reader) (*space.Change,
 		i.checkServers, i.checkSystemKeys, i.noteLockouts, i.noteCallout); err != nil {
 		s.Close()
 		return nil, nil, err
-	}
-	if req.Checked != nil && i.Dir != nil {
-		req.Checked(i.Info)
 	}
 	plan := i.plan()
 	return s.NewChange(plan, func() error {
@@ -242,5 +238,6 @@ func (i *importer) connect() error {
 		return nil
 	}
 	v := &i.Servers
-	return target.InTurn(i.Start, i.checkEmbedded, i.CheckFitness, v.CheckStreamsAreLocal, v.CheckAccess, v.LinkAll, v.Missed)
+	check := func() error { return i.Check(condition.Restore) }
+	return target.InTurn(i.Start, i.checkEmbedded, i.CheckFitness, check, v.CheckAccess, v.LinkAll, v.Missed)
 }

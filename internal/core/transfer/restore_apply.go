@@ -203,7 +203,7 @@ func beginOpening(s *space.Space, note *keydir.Restoring) error {
 	if err := s.Dir.NoteRestoring(s.Name, note); err != nil {
 		return err
 	}
-	if err := s.RestoreAdmin(); err != nil || note.Keep {
+	if err := target.InTurn(s.AddPlaneCreds, s.RestoreAdmin); err != nil || note.Keep {
 		return err
 	}
 	system, err := s.SystemKeys()
@@ -223,7 +223,7 @@ func GiveUpImport(env *space.Env, req space.Request) error {
 		return cmp.Or(err, none)
 	}
 	req.Away, req.Unread = true, true
-	s, err := space.Open(env, req, space.ToRotate)
+	s, err := space.Open(env, req, space.ToUndoRestore)
 	if err != nil {
 		return err
 	}

@@ -22,14 +22,8 @@ import (
 )
 
 const (
-	contentsPart = "space.json"
-	maxContents  = 512 << 20 // bytes; an agent takes about 2,000
-
 	// streamsAtOnce is how many streams are copied concurrently. It bounds memory use, since a server sends up to 8 MiB of each ahead.
 	streamsAtOnce = 4
-
-	// ownContract is the folder next to a restored space's record that contains its contract, unless the contract is embedded.
-	ownContract = "contract"
 )
 
 // Inventory is the streams of a space with their durables, by the name of the account.

@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -94,8 +94,9 @@ func (s *Session) Revoke(ctx context.Context, name string, keys []string) (*Revo
 		}
 	}
 	if s.dir != nil && name != "" {
-		if gap, ok := errors.AsType[*exit.Error](space.CheckGap(s.dir, s.Rules.Space, s.Now(), "the recorded credentials are revoked")); ok {
-			r.Findings = append(r.Findings, Problem{Reason: "restored", Detail: gap.Error(), Hint: gap.Hint})
+		doubt := condition.FailureAfter(condition.OfDirectory(s.dir, s.Now(), s.Rules.Space), condition.RevokeByRecord, "the recorded credentials are revoked")
+		if doubt != nil {
+			r.Findings = append(r.Findings, Problem{Reason: "restored", Detail: doubt.Error(), Hint: exit.Advice(doubt)})
 		}
 	}
 	r.Done = r.ExitCode() == exit.CodeClean

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	comparer "github.com/cotalctl/cotalctl/internal/core/compare"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
@@ -128,7 +129,7 @@ func widerExpression(a, b string) (example string, wider bool) {
 				queue, seen[key] = append(queue, next), true
 			}
 		}
-		if len(seen) > maxRegions {
+		if len(seen) > comparer.MaxRegions {
 			return "", true
 		}
 	}

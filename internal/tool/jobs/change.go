@@ -75,7 +75,11 @@ func (c Changer) drive(change *space.Change, repairs bool) error {
 // Provision creates or repairs a space. With adopt it only makes an outdated copy of the directory the current one.
 func (c Changer) Provision(env *space.Env, w *workspace.Workspace, req space.Request, adopt bool) (*space.Change, error) {
 	req.PlanOnly, req.Shared = c.PlanOnly, w.State != nil
-	s, err := space.Open(env, req, space.ToProvision)
+	purpose := space.ToProvision
+	if adopt {
+		purpose = space.ToAdopt
+	}
+	s, err := space.Open(env, req, purpose)
 	if err != nil {
 		return nil, err
 	}

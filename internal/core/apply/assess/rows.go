@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/compare"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/describe"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
@@ -152,8 +153,9 @@ func (c Change) rowText(profile string, g compile.Grant) string {
 	return text
 }
 
-// beyond returns the allows and denies that a user has in one version, and that nothing covers in the other. It also returns those that
-// only pull other stored messages, and these alone keep a subject in Stored.
+// beyond returns the grants of one version that make a difference to a user: the allows that give more than the other version, and the denies
+// that withhold what the other version gives. It also returns the allows that only pull other stored messages. Only these keep a subject
+// in Stored.
 func beyond(one, other map[string][]compile.Grant) (found []compile.Grant) {
 	same := func(a, b compile.Grant) bool {
 		return a.Entry == b.Entry && a.Dir == b.Dir && a.Deny == b.Deny && slices.Equal(a.Stored, b.Stored)
@@ -162,10 +164,14 @@ func beyond(one, other map[string][]compile.Grant) (found []compile.Grant) {
 		if slices.EqualFunc(one[account], other[account], same) {
 			continue
 		}
+		gains := compare.Grants(other[account], one[account])
+		losses := compare.Grants(one[account], other[account])
 		allows := slice.Filter(other[account], func(g compile.Grant) bool { return !g.Deny })
 		pulled := slices.Concat(slice.Map(allows, func(g compile.Grant) []subject.Pattern { return g.Stored })...)
-		for i, g := range one[account] {
-			if _, differs := apply.Uncovered(other[account], one[account][i:i+1], g.Deny); differs {
+		for _, g := range one[account] {
+			gives := slices.ContainsFunc(gains, func(gain compare.Gain) bool { return gain.Deny == nil && same(gain.Allow, g) })
+			withholds := slices.ContainsFunc(losses, func(loss compare.Gain) bool { return loss.Deny != nil && same(*loss.Deny, g) })
+			if gives || withholds {
 				g.Stored = nil
 				found = append(found, g)
 			} else if further := resources.Uncovered(g.Stored, pulled); further != "" && !g.Deny && subject.Covers(subject.API+">", g.Entry.Pattern) {

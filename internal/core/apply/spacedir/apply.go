@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -82,7 +83,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 	if err := errors.Join(record.CheckName(s.Contract, s.Name), s.CheckDirMade()); err != nil {
 		return nil, err
 	}
-	if err := target.InTurn(s.OpenDir, r.readRecord, r.noteOthers, r.connect, r.checkHistory, r.planProfiles, r.planUsers, r.planAccounts,
+	if err := target.InTurn(s.OpenDir, r.readRecord, r.noteOthers, r.connect, r.checkConditions, r.planProfiles, r.planUsers, r.planAccounts,
 		r.checkSigner, r.planLimits, r.planSystem, r.planStores, r.planRecord); err != nil {
 		r.Close()
 		return nil, err
@@ -174,22 +175,17 @@ func (r *Rollout) connect() error {
 		return exit.Refused(fmt.Errorf("the directory was moved or copied from %s, where its broker still runs", show.Path(from)),
 			"stop that broker and start it here, or name it with --server")
 	}
-	return target.InTurn(r.s.Start, r.s.Servers.CheckTrustReachesServers, r.s.CheckFitness, r.s.Servers.CheckAccess)
+	return target.InTurn(r.s.Start, r.s.CheckFitness, r.s.Servers.CheckAccess)
 }
 
-// checkHistory warns of a gap in the records. It refuses a stale directory before its old roster causes other errors.
-func (r *Rollout) checkHistory() error {
-	s := r.s
-	if !s.Provisioned() {
-		return nil
+// checkConditions puts the warnings into the plan. It refuses a superseded directory before its old list of users causes other errors.
+func (r *Rollout) checkConditions() error {
+	warnings, err := r.s.Conditions(condition.Apply)
+	for _, f := range warnings {
+		r.plan.Warn(apply.Note, apply.KindPolicy, r.s.Name, f.String())
 	}
-	if err := s.CheckCurrent(); errors.Is(err, keydir.ErrSuperseded) { // planAccounts reports other errors
-		return err
-	}
-	gap, err := s.Dir.Gap(s.Name)
-	r.gap = gap
-	if gap.Open(s.Env.Now()) {
-		r.plan.Warn(apply.Note, apply.KindPolicy, s.Name, space.DescribeGap(gap)+", even if their users are not listed")
+	if err == nil && r.s.Provisioned() {
+		r.gap, err = r.s.Dir.Gap(r.s.Name)
 	}
 	return err
 }
@@ -238,7 +234,7 @@ func (r *Rollout) Apply() error {
 	s := r.s
 	begin := func() error { return r.state.Begin(r.req) }
 	policy := func() error { return r.state.Record(r.req) }
-	system := func() error { return s.WriteSystem(r.system) }
+	system := func() error { return s.StoreSystemKeys(r.system) }
 	err := target.InTurn(r.planner.PrepareOut, s.Servers.Fitness.Record, begin, r.writeRoster, r.renameMinted, r.writeAccounts, r.writeKeys, policy,
 		s.WriteRecord, s.WriteConfig, s.Servers.Record, system, s.Servers.PushAndVerify, r.issueUsers, r.stores.Apply)
 	r.plan.Applied = err == nil
@@ -293,7 +289,7 @@ func (r *Rollout) Conclude() error {
 	if err := r.stores.Conclude(); err != nil || !r.plan.Applied || len(r.planner.LockedOut) == 0 {
 		return err
 	}
-	return space.CheckGap(s.Dir, s.Name, s.Env.Now(), "the recorded credentials of "+apply.Names(sorted.Set(r.planner.LockedOut))+" are revoked")
+	return condition.FailureAfter(s.Facts(), condition.RevokeByRecord, "the recorded credentials of "+apply.Names(sorted.Set(r.planner.LockedOut))+" are revoked")
 }
 
 // proveCallout fails unless the callout's instances serve the policy. It names the open logins that the change does not reach.

@@ -40,8 +40,7 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 		return nil, err
 	}
 	r := &calloutRollout{AccountUpdate: &space.AccountUpdate{Space: s}, want: req, plan: calloutsetup.NewPlan(s.Name, show.Path(t.Dir))}
-	v := &s.Servers
-	if err := target.InTurn(r.check, v.CheckTrustReachesServers, v.CheckAccess, v.LinkAll, r.planKeys, r.planAccounts, r.planAdmin, r.planConfig); err != nil {
+	if err := target.InTurn(r.check, r.planKeys, r.planAccounts, r.planAdmin, r.planConfig); err != nil {
 		s.Close()
 		return nil, err
 	}

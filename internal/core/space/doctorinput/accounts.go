@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
@@ -19,12 +20,18 @@ import (
 func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name string) ([]doctor.Account, []doctor.ExpectAccount, error) {
 	var options []doctor.Account
 	var expect []doctor.ExpectAccount
+	waiting := keydir.Waiting(record.Folder(d, name))
 	add := func(name, token string, known func(string) bool, declared *jwt.AccountClaims) error {
 		e, err := doctor.ExpectFrom(token, known)
 		if err != nil {
 			return err
 		}
 		e.Name = name
+		for _, set := range waiting { // a server that lacks such a revocation admits the user
+			for user, at := range set.Users[e.Key] {
+				e.Claims.Revocations[user] = max(e.Claims.Revocations[user], at)
+			}
+		}
 		if declared != nil {
 			e.Declare(declared)
 		}

@@ -73,6 +73,8 @@ type Case struct {
 	floors     func() (doctor.Floors, error) // computed in the background, because it compiles and signs every fixture
 	expect     doctor.Expect
 	options    doctor.Options
+	dir        *keydir.Dir // nil unless the directory belongs to the broker
+	env        *space.Env
 	space      *Space // nil if the directory holds no space of that name
 	hasPlane   bool   // the space has run a plane
 }
@@ -113,7 +115,8 @@ func New(env *space.Env, r Request) (*Case, error) {
 		}
 		c.addAccountNeeds(accounts)
 		c.declareLogins(d, accounts)
-		env.WarnCopied(d, r.Space)
+		c.dir = d
+		c.env = env
 		if err := c.addDirectory(env, d); err != nil {
 			return nil, err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -81,8 +82,11 @@ func (l Login) Running(ctx context.Context) (connect.Servers, error) {
 		return servers, err
 	}
 	if running == nil {
-		return servers, exit.Failed(fmt.Errorf("%w on %s", ErrNoBroker, show.Path(l.Dir)),
-			"start it with cotalctl broker run, or name one with --server URL")
+		hint := "start it with cotalctl broker run, or name one with --server URL"
+		if elsewhere := condition.Find(condition.NoServer, condition.Facts{Dir: d, Reaches: condition.Nothing}); len(elsewhere) > 0 {
+			hint = cmp.Or(elsewhere[0].Remedy, hint)
+		}
+		return servers, exit.Failed(fmt.Errorf("%w on %s", ErrNoBroker, show.Path(l.Dir)), hint)
 	}
 	servers.URLs = running.URL
 	return servers, nil

@@ -168,6 +168,9 @@ func (r *Rounds) Round(ctx context.Context, servers connect.Servers, ofFile func
 	}
 	e.Remedies.NATS = " --server " + show.Word(connect.Redacted(r.Conn.ConnectedUrl())) + e.Remedies.NATS
 	report, err := r.judge(snapshot, of, e)
+	if err == nil {
+		r.addConditions(ctx, report)
+	}
 	return report, snapshot, err
 }
 

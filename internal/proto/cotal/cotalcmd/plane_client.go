@@ -7,8 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/record"
-	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 )
 
@@ -41,11 +41,11 @@ func (f PlaneFlags) perhapsForgotten(a *app.App, err error) error {
 }
 
 func (f PlaneFlags) checkGap(a *app.App, done string) error {
-	dir, record, err := record.Open(f.Dir, f.Space)
+	dir, rec, err := record.Open(f.Dir, f.Space)
 	if err != nil {
 		return err
 	}
-	return space.CheckGap(dir, record.Space, a.Now(), done)
+	return condition.FailureAfter(condition.OfDirectory(dir, a.Now(), rec.Space), condition.RevokeByRecord, done)
 }
 
 // askPlane calls a route on the operator's socket.

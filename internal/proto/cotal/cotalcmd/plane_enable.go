@@ -3,11 +3,13 @@ package cotalcmd
 import (
 	"fmt"
 
+	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
 	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
 )
 
@@ -41,7 +43,10 @@ func (c *planeEnableCmd) Run(a *app.App) error {
 		}
 		fmt.Fprintf(a.Stdout, "space %s: only its plane issues credentials to principals\n", s.Name)
 	}
-	Plane{}.WarnOfSystemCreds(a, c.Spaces[0], true, c.Dir)
+	if !evictord.HasCreds(c.Dir) { // a directory has only the system credentials of the contract that it was made for
+		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: %s lacks the system credentials of a plane; with the space there, run "+
+			"cotalctl rotate system --space %s --dir %s", show.Path(c.Dir), c.Spaces[0], show.Arg(c.Dir)))
+	}
 	a.Next("unless it runs already, start cotalctl plane serve --all%s", a.Repeat("dir"))
 	return nil
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/access"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
-	"github.com/cotalctl/cotalctl/internal/proto/cotal/evictord"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/overview"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
@@ -94,15 +93,6 @@ func (p planeLedger) Revoke(ctx context.Context, name string, refs []login.Ref) 
 		rows = append(rows, access.Row{Ref: login.Ref{Resource: ledgerResource, Key: key}, Changed: out.Rows[key]})
 	}
 	return out.Principal, rows, err
-}
-
-// WarnOfSystemCreds warns if the space has a plane, but dir lacks the system credentials that a plane needs. A directory
-// has only the system credentials of the contract that it was made for, and those made for a policy are not enough.
-func (Plane) WarnOfSystemCreds(a *app.App, name string, hasPlane bool, dir string) {
-	if hasPlane && !evictord.HasCreds(dir) {
-		app.PrintLines(a.Stderr, fmt.Sprintf("cotalctl: warning: %s lacks the system credentials of a plane; with the space there, run "+
-			"cotalctl rotate system --space %s --dir %s", show.Path(dir), name, show.Arg(dir)))
-	}
 }
 
 // CheckNotOwned refuses to change the durables and ACL entry of a lifecycle that the plane owns. It allows lifecycles that predate the plane.

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/cli/serve"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -142,8 +143,10 @@ func (c *UpCmd) serveAll(life context.Context, a *app.App, parts host.Parts, sta
 
 // provision creates the space, or completes it after an interrupted run. A space that has a plane is left unchanged.
 func (c *UpCmd) provision(a *app.App) error {
-	if d, _ := record.OpenIfMade(c.Dir); d != nil && d.Guest() { // SpacesIn reports a directory that cannot be opened
-		return space.RefuseGuest(d, "run a broker of its own", "run cotalctl plane serve and cotalctl services serve beside its servers")
+	if d, _ := record.OpenIfMade(c.Dir); d != nil { // SpacesIn reports a directory that cannot be opened
+		if err := condition.Refusal(condition.Facts{Dir: d}, condition.Broker); err != nil {
+			return err
+		}
 	}
 	names, err := record.SpacesIn(c.Dir)
 	if err != nil || c.All && len(names) > 0 {

@@ -96,15 +96,7 @@ func barOf(h wire.Holder) cotal.Bar {
 // repeatLockouts defers the operations that a restore has undone. Their bars count before the first login.
 func (s *Server) repeatLockouts(context.Context) error {
 	all, err := keydir.KVRevocations(s.space.Dir.Path(), s.space.Name)
-	var undone []keydir.KVRevocation
-	for at, l := range all {
-		switch l.Kind {
-		case keydir.Restored:
-			undone = append(undone, keydir.KVRevocationsSince(all[:at], keydir.ByPlane, l.At)...)
-		case keydir.Repeated:
-			undone = nil
-		}
-	}
+	undone := keydir.UndoneByRestore(all)
 	if err != nil || len(undone) == 0 {
 		return err
 	}

@@ -1,0 +1,121 @@
+package compare
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Gain is an allow with which a user of B reaches a subject that a user of A does not.
+type Gain struct {
+	Allow compile.Grant  // of B
+	Deny  *compile.Grant // the deny of A that withholds the subject; nil if A has no allow for it
+}
+
+// Grants returns what b gives beyond a, in the order of b. Both are the grants of one user in one account. If the wildcards overlap in
+// too many ways to compare, every allow of b counts as a gain.
+func Grants(a, b []compile.Grant) (gains []Gain) {
+	if plainlyWithin(b, a) {
+		return nil
+	}
+	found, err := excesses([]*subject.Permissions{permissionsOf(a)}, []*subject.Permissions{permissionsOf(b)})
+	var index subject.Table[Excess]
+	for _, e := range found {
+		index.Add(e, e.Pattern)
+	}
+	for _, g := range b {
+		switch {
+		case g.Deny:
+		case err != nil:
+			gains = append(gains, Gain{Allow: g})
+		default:
+			gains = append(gains, gainsOf(g, index.Overlapping(g.Entry.Pattern), a)...)
+		}
+	}
+	return gains
+}
+
+// plainlyWithin is a quick test for the usual case, in which b lacks only plain allows of a, and has all its denies and queue entries.
+func plainlyWithin(b, a []compile.Grant) bool {
+	type entry struct {
+		subject.Entry
+		dir  compile.Dir
+		deny bool
+	}
+	key := func(g compile.Grant) entry { return entry{g.Entry, g.Dir, g.Deny} }
+	inA := slice.Group(a, key)
+	inB := slice.Group(b, key)
+	addsAllow := func(g compile.Grant) bool { return !g.Deny && inA[key(g)] == nil }
+	liftsLimit := func(g compile.Grant) bool { return (g.Deny || g.Entry.Queue != "") && inB[key(g)] == nil }
+	return !slices.ContainsFunc(b, addsAllow) && !slices.ContainsFunc(a, liftsLimit)
+}
+
+// permissionsOf returns the grants as a credential carries them, with the denies that close a final "*".
+func permissionsOf(grants []compile.Grant) *subject.Permissions {
+	closed, _ := compile.Close(grants) // the compiler reports an entry that cannot be closed, which then counts as open
+	p := &subject.Permissions{}
+	for _, g := range closed {
+		list := p.List(dirOf(g))
+		if g.Deny {
+			list.Deny = append(list.Deny, g.Entry)
+		} else {
+			list.Allow = append(list.Allow, g.Entry)
+		}
+	}
+	p.Pub.AllowNone = len(p.Pub.Allow) == 0
+	p.Sub.AllowNone = len(p.Sub.Allow) == 0
+	return p
+}
+
+func dirOf(g compile.Grant) subject.Dir {
+	if g.Dir == compile.Pub {
+		return subject.Pub
+	}
+	return subject.Sub
+}
+
+// gainsOf explains an allow's part of the excesses by the grants of a. It returns at most one gain for each deny, and one without a deny.
+func gainsOf(allow compile.Grant, near []Excess, a []compile.Grant) (gains []Gain) {
+	for _, e := range near {
+		part, reaches := e.part(allow, allow.Entry.Pattern)
+		if !reaches {
+			continue
+		}
+		var denied, allowed []subject.Pattern
+		for i, g := range a {
+			if _, applies := e.part(g, part); applies && g.Deny {
+				denied = append(denied, g.Entry.Pattern)
+				gains = addGain(gains, Gain{Allow: allow, Deny: &a[i]})
+			} else if applies {
+				allowed = append(allowed, g.Entry.Pattern)
+			}
+		}
+		onlyDenied := subject.CoveredBy(part, slices.Concat(e.Except, denied)) && subject.CoveredBy(part, slices.Concat(e.Except, allowed))
+		if !onlyDenied {
+			gains = addGain(gains, Gain{Allow: allow})
+		}
+	}
+	return gains
+}
+
+func addGain(gains []Gain, g Gain) []Gain {
+	if slices.ContainsFunc(gains, func(had Gain) bool { return had.Deny == g.Deny }) {
+		return gains
+	}
+	return append(gains, g)
+}
+
+// part returns the subjects of the excess that lie in a pattern and that a grant applies to, and whether there are any.
+func (e Excess) part(g compile.Grant, within subject.Pattern) (subject.Pattern, bool) {
+	inQueue := g.Entry.Queue == "" || e.Queue != "" && subject.Pattern(g.Entry.Queue).Matches(e.WitnessQueue)
+	if dirOf(g) != e.Dir || !inQueue {
+		return "", false
+	}
+	part, overlaps := subject.Intersect(g.Entry.Pattern, e.Pattern)
+	if overlaps {
+		part, overlaps = subject.Intersect(part, within)
+	}
+	return part, overlaps && !subject.CoveredBy(part, e.Except)
+}

@@ -1,0 +1,152 @@
+package space
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
+	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
+)
+
+// Facts returns the evidence about the space's conditions, as far as the command has it by now.
+func (s *Space) Facts() condition.Facts {
+	v := &s.Servers
+	f := condition.Facts{Dir: s.Dir, Now: s.Env.Now(), PlanOnly: s.Request.PlanOnly, Resumes: s.Request.Away, Reaches: v.reach(),
+		Compared: v.compared, Superseded: v.Result.Superseded, Serving: func() bool { return s.Dir.Serving(s.Env.Context) != nil }}
+	if rec := s.Recorded; rec.Contract != "" {
+		if s.Info.Contract != "" { // the command may end a condition by what it asks for
+			rec.Contract = s.Info.Contract
+			rec.Replicas = min(rec.Replicas, s.Info.Replicas)
+		}
+		f.Spaces = []record.Record{rec}
+	} else if s.Name == "" {
+		f.Spaces = condition.OfDirectory(s.Dir, f.Now).Spaces
+	}
+	return f
+}
+
+// Check refuses a kind of command if a condition of the deployment forbids it, and otherwise prints the warnings. [Open] calls it for the
+// kind of its purpose.
+func (s *Space) Check(kind condition.Kind) error {
+	warnings, err := s.Conditions(kind)
+	for _, f := range warnings {
+		s.Servers.Say("warning: " + f.String())
+	}
+	return err
+}
+
+// Conditions is [Space.Check] for a command that shows the warnings in its plan. Call it after [Space.Start].
+func (s *Space) Conditions(kind condition.Kind) (warnings condition.Set, err error) {
+	if s.Dir == nil {
+		return nil, nil
+	}
+	if err := s.Servers.checkOffline(kind); err != nil {
+		return nil, err
+	}
+	var superseded error
+	if condition.RuleOf(condition.Superseded, kind) == condition.Refuse {
+		if superseded = s.CompareRevisions(kind == condition.ReplaceSystem); superseded != nil && !errors.Is(superseded, keydir.ErrSuperseded) {
+			return nil, superseded
+		}
+	}
+	f := s.Facts()
+	f.Superseded = superseded
+	if err := condition.Refusal(f, kind); err != nil {
+		return nil, err
+	}
+	s.checked = true
+	return condition.Read(f, kind, condition.Warn), nil
+}
+
+// warnUnrepaired names the conditions that the command would have ended, if it had run to its end.
+func (s *Space) warnUnrepaired() {
+	if !s.checked {
+		return
+	}
+	f := condition.OfDirectory(s.Dir, s.Env.Now(), strings.Fields(s.Name)...)
+	f.Serving = s.Facts().Serving
+	condition.Read(f, s.Servers.kind, condition.Repair).Warn(s.Env.Notes)
+}
+
+// CompareRevisions fails with [keydir.ErrSuperseded] if another copy of the directory has changed an account of the space on the servers.
+// With allSpaces it compares the accounts of the whole directory. It skips damaged accounts, which the plan reports if it needs them.
+func (s *Space) CompareRevisions(allSpaces bool) error {
+	if s.Recorded.Contract == "" || s.Recorded.Away != "" { // the servers have the JWTs that block a migrating space
+		return nil
+	}
+	read := s.Writer().InOrder
+	if allSpaces {
+		read = s.Dir.Accounts
+	}
+	all, _ := read()
+	var superseded error
+	for _, a := range all {
+		onServers, err := s.Servers.JWTsOf(a.Public)
+		if err != nil {
+			return err
+		}
+		superseded = cmp.Or(superseded, s.Dir.CheckCurrent(a, onServers))
+	}
+	s.Servers.noteComparison(superseded)
+	return superseded
+}
+
+// noteComparison leaves the result of a comparison with running servers to later commands, which may ask no server.
+func (v *Servers) noteComparison(superseded error) {
+	v.compared = v.External()
+	if v.compared && !v.Req.PlanOnly && v.space != "" {
+		keydir.SupersededFlag.Set(v.Dir, v.space, superseded != nil)
+	}
+}
+
+// NotePushed clears the space's flag of an unconfirmed change, unless the push has missed a server.
+func (v *Servers) NotePushed() {
+	complete := v.Result.Lost == nil && v.Result.Superseded == nil && !v.writer.PushOnly && !v.NoServer
+	if v.Broker != nil {
+		recorded, err := v.Dir.Servers()
+		complete = complete && err == nil && len(recorded) == 0
+	}
+	if complete && v.space != "" {
+		keydir.NotPushedFlag.Set(v.Dir, v.space, false)
+	}
+}
+
+// reach says which broker the command goes to. A stock server on the directory counts as a single one only if a connection has shown that.
+func (v *Servers) reach() condition.Reach {
+	switch {
+	case v.Dialer == nil || v.Req.Offline || v.Req.Server != "":
+		return condition.AsAsked
+	case v.own == nil:
+		return condition.Nothing
+	case v.clustered || v.own.Stock && len(v.connected) == 0:
+		return condition.AsAsked
+	}
+	return condition.OwnBroker
+}
+
+// checkOffline refuses --offline for a change of keys or revocations while a broker runs on the directory. Otherwise it warns of what
+// --offline cannot know.
+func (v *Servers) checkOffline(kind condition.Kind) error {
+	if !v.Req.Offline {
+		return nil
+	}
+	changesTrust := condition.RuleOf(condition.NoConfiguredServer, kind) != condition.Ignore
+	if v.own != nil && changesTrust {
+		return exit.Usage(fmt.Errorf("--offline cannot be used while a broker runs on %s: %s", show.Path(v.Req.Dir), connect.Redacted(v.url)),
+			"omit --offline, so that this broker gets the change")
+	}
+	recorded, err := v.Dir.Servers()
+	named := slices.ContainsFunc(recorded, func(k keydir.Server) bool { return k.By == keydir.ByFlag })
+	if named && v.own == nil && !v.Req.PlanOnly {
+		v.Say("warning: if another copy of the directory or nsc has revoked users, only the servers may know; " +
+			"a server that starts on a new broker config then admits them again")
+	}
+	return err
+}
