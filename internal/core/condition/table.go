@@ -72,8 +72,8 @@ type row struct {
 	name  string // in JSON and in the manual
 }
 
-// table decides every pair of a condition and a kind. A cell refuses only where the run would do harm; see "New refusals" in
-// docs/compatibility.md.
+// table decides every pair of a condition and a kind. A cell refuses only where the run would do harm; see
+// docs/compatibility.md#what-is-promised.
 //
 // The columns are: Sign Provision Stores Backup Apply Keys ReplaceSystem ReplaceOperator RevokeKey RevokeByRecord Move Restore View Broker.
 var table = [Count]row{
