@@ -34,7 +34,7 @@ type revokeTarget struct {
 
 // resolver finds the users that an argument stands for. It reads the accounts once, however many users are revoked.
 type resolver struct {
-	*space.Space
+	space   *space.Space
 	chosen  []string // the names of the accounts to revoke in
 	records []keydir.Issued
 	roster  *keydir.Roster
@@ -45,7 +45,7 @@ type resolver struct {
 }
 
 func newResolver(s *space.Space, chosen []string, records []keydir.Issued, roster *keydir.Roster) (*resolver, error) {
-	r := &resolver{Space: s, chosen: chosen, records: records, roster: roster, accountOf: map[string]string{}}
+	r := &resolver{space: s, chosen: chosen, records: records, roster: roster, accountOf: map[string]string{}}
 	r.named = slice.Filter(append(roster.Records(), records...), func(i keydir.Issued) bool { return i.Name != "" || i.Alias != "" })
 	r.users = sync.OnceValue(func() *minted.Users { return minted.UsersOf(s.Contract, records) })
 	for _, name := range s.Topology.Accounts {
@@ -120,7 +120,7 @@ func (r *resolver) byNameOrID(name string) (revokeTarget, error) {
 	named, err := r.byName(name)
 	profile, _, _ := strings.Cut(name, ".")
 	encoded := cmp.Or(subject.NameOfID(name, profile+".", ""), name)
-	if err != nil || !r.Contract.Policy || encoded == name {
+	if err != nil || !r.space.Contract.Policy || encoded == name {
 		return named, err
 	}
 	byID, err := r.byName(encoded)
@@ -146,7 +146,7 @@ func (r *resolver) byName(name string) (revokeTarget, error) {
 		unsure = append(unsure, maybe...)
 	}
 	for _, cred := range creds {
-		if cred.Account == r.Dir.SystemAccount() { // its key may have been replaced since, which has ended it
+		if cred.Account == r.space.Dir.SystemAccount() { // its key may have been replaced since, which has ended it
 			continue
 		}
 		if err := r.checkOurs(cred); err != nil {
@@ -158,7 +158,7 @@ func (r *resolver) byName(name string) (revokeTarget, error) {
 
 // recordsOf finds the credentials of a name, whether apply or mint has issued them.
 func (r *resolver) recordsOf(name string) ([]keydir.Issued, error) {
-	if !r.Contract.Policy {
+	if !r.space.Contract.Policy {
 		return r.recordsCalled(name)
 	}
 	alias := name
@@ -183,13 +183,13 @@ func (r *resolver) passedOn(i keydir.Issued) bool {
 func (r *resolver) checkOurs(cred keydir.Issued) error {
 	account, inSpace := r.accountOf[cred.Account]
 	switch {
-	case inSpace && slices.Contains(r.chosen, account), r.SignedBySystemKey(cred):
+	case inSpace && slices.Contains(r.chosen, account), r.space.SignedBySystemKey(cred):
 		return nil
 	case inSpace:
 		return exit.Refused(fmt.Errorf("user %s is not in account %s", cred.User, r.chosen[0]), "leave --account out")
-	case cred.Account == r.Dir.SystemAccount():
-		return exit.Refused(fmt.Errorf("user %s is in the system account, not in space %s", cred.User, r.Name), condition.HowToReplaceSystem(r.Dir))
+	case cred.Account == r.space.Dir.SystemAccount():
+		return exit.Refused(fmt.Errorf("user %s is in the system account, not in space %s", cred.User, r.space.Name), condition.HowToReplaceSystem(r.space.Dir))
 	}
-	return exit.Refused(fmt.Errorf("user %s is in account %s, which does not belong to space %s", cred.User, cred.Account, r.Name),
+	return exit.Refused(fmt.Errorf("user %s is in account %s, which does not belong to space %s", cred.User, cred.Account, r.space.Name),
 		"name its space with --space, or its directory with --dir")
 }

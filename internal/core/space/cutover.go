@@ -45,10 +45,10 @@ const InTheWay = "of the old contract: run cotalctl cutover delete first"
 
 // cutRefusals returns a refusal for each old durable that blocks an in-place cutover.
 func (p *spacePlanner) cutRefusals() ([]provision.Action, error) {
-	if p.Request.CutFrom == "" {
+	if p.space.Request.CutFrom == "" {
 		return nil, nil
 	}
-	actions, err := p.oldDurables(p.Contract.Cutover)
+	actions, err := p.space.oldDurables(p.space.Contract.Cutover)
 	for i := range actions {
 		actions[i].Action, actions[i].Reason = provision.Refuse, InTheWay
 	}

@@ -11,23 +11,23 @@ import (
 
 // proveIssuers fails unless the callout and the plane have the provisioned contract. It unlocks the directory, which a plane needs for that.
 func (p *spacePlanner) proveIssuers() error {
-	if !p.Info.Callout || !p.Servers.External() {
+	if !p.space.Info.Callout || !p.space.Servers.External() {
 		return nil
 	}
-	want, err := record.Issuers(p.Dir, p.Name, p.Env.Now())
+	want, err := record.Issuers(p.space.Dir, p.space.Name, p.space.Env.Now())
 	if err != nil || want.Callout == "" {
 		return err
 	}
-	if p.ReleaseLock != nil {
-		p.ReleaseLock()
+	if p.space.ReleaseLock != nil {
+		p.space.ReleaseLock()
 	}
-	limit := p.Request.Timeout
-	if p.Request.PlanOnly {
+	limit := p.space.Request.Timeout
+	if p.space.Request.PlanOnly {
 		limit = 0
 	}
-	found, err := want.Prove(p.Env.Context, issuer.On(p.Writer().Links), limit, p.replaced)
+	found, err := want.Prove(p.space.Env.Context, issuer.On(p.space.Writer().Links), limit, p.replaced)
 	for _, f := range found {
-		p.Servers.Say("note: " + f.Text + "; " + f.Hint)
+		p.space.Servers.Say("note: " + f.Text + "; " + f.Hint)
 	}
 	return err
 }

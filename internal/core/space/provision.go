@@ -12,7 +12,7 @@ import (
 
 // Provision plans the changes that make the space's accounts and their resources match the contract.
 func (s *Space) Provision() (*Change, error) {
-	p := &spacePlanner{Space: s, assessed: apply.NewPlan(s.Name, "")}
+	p := &spacePlanner{space: s, assessed: apply.NewPlan(s.Name, "")}
 	err := target.InTurn(p.planHead, p.readVersions, p.planStores, p.assessStores, p.checkConsumers,
 		p.planDirectory, p.assessGrants)
 	if err != nil {

@@ -27,12 +27,12 @@ import (
 // assessStores finds what the change does to messages. A new space has none.
 func (p *spacePlanner) assessStores() error {
 	change := p.versions
-	if !p.Provisioned() || !change.Edited && p.plan.Pending() == 0 {
+	if !p.space.Provisioned() || !change.Edited && p.plan.Pending() == 0 {
 		p.refuseCrowded(nil)
 		return nil
 	}
 	if !change.Edited {
-		same, err := assess.NewVersion(p.Contract, p.Topology, p.Name, p.Info.Replicas)
+		same, err := assess.NewVersion(p.space.Contract, p.space.Topology, p.space.Name, p.space.Info.Replicas)
 		if err != nil {
 			return err
 		}
@@ -48,22 +48,22 @@ func (p *spacePlanner) assessStores() error {
 			store.Ownership = jsplan.Adopted
 		}
 		if adopted || known && change.Edited || store.Changing() {
-			target.ObserveConsumers(p.Env.Context, store, p.session)
+			target.ObserveConsumers(p.space.Env.Context, store, p.space.session)
 		}
 		store.Asked = p.statedLimits(change.Next.Shape.Declares(store.Stream))
 		consumers[store.Store] = slice.Map(store.Consumers, func(c assess.Consumer) *jsplan.ConsumerInfo { return c.ConsumerInfo })
 	}
 	p.refuseCrowded(consumers)
-	change.Revertible = p.ManagedByApply()
-	err := target.Assess(p.Env.Context, p.assessed, change, p.session)
-	if p.ManagedByApply() {
+	change.Revertible = p.space.ManagedByApply()
+	err := target.Assess(p.space.Env.Context, p.assessed, change, p.space.session)
+	if p.space.ManagedByApply() {
 		p.leaveHarmToApply()
 	}
 	return err
 }
 
 func (p *spacePlanner) refuseCrowded(consumers map[*jsplan.Store][]*jsplan.ConsumerInfo) {
-	if p.Request.CutFrom != "" { // see cutRefusals
+	if p.space.Request.CutFrom != "" { // see cutRefusals
 		return
 	}
 	existing := func(s *jsplan.Store) []*jsplan.ConsumerInfo { return consumers[s] }
@@ -75,8 +75,8 @@ func (p *spacePlanner) statedLimits(declared *resources.Stream) (keys []string) 
 	if declared == nil {
 		return nil
 	}
-	limited := record.Limited(p.Contract, p.Info).Resources[declared.ID]
-	for key, value := range map[string]int64{"max_age": int64(p.Request.Limits.MaxAge), "max_bytes": p.Request.Limits.MaxBytes} {
+	limited := record.Limited(p.space.Contract, p.space.Info).Resources[declared.ID]
+	for key, value := range map[string]int64{"max_age": int64(p.space.Request.Limits.MaxAge), "max_bytes": p.space.Request.Limits.MaxBytes} {
 		if record.Adjustable(limited) && value != 0 && limited.Config[key] == value {
 			keys = append(keys, key)
 		}
@@ -99,8 +99,8 @@ func (p *spacePlanner) leaveHarmToApply() {
 
 // assessGrants finds what a new version of the contract does to its users.
 func (p *spacePlanner) assessGrants() error {
-	stored, err := record.StoredVersion(p.Recorded)
-	if err == nil && p.Version != "" && p.Version != stored {
+	stored, err := record.StoredVersion(p.space.Recorded)
+	if err == nil && p.space.Version != "" && p.space.Version != stored {
 		p.auditInvariants()
 		p.checkLifecycles()
 		p.noteNeeds()
@@ -115,17 +115,17 @@ func (p *spacePlanner) assessGrants() error {
 
 // noteNeeds reports the required grants that a copy of a built-in contract lacks.
 func (p *spacePlanner) noteNeeds() {
-	for _, g := range needs.Groups(needs.Of(p.Contract, p.Name), needs.Harms) {
-		p.assessed.Warn(apply.Note, apply.KindContract, p.Contract.Name, g[0].Profile+" "+g.String())
+	for _, g := range needs.Groups(needs.Of(p.space.Contract, p.space.Name), needs.Harms) {
+		p.assessed.Warn(apply.Note, apply.KindContract, p.space.Contract.Name, g[0].Profile+" "+g.String())
 	}
 }
 
 // checkLifecycles reports the durables that could be provisioned for no holder.
 func (p *spacePlanner) checkLifecycles() {
-	for _, l := range p.Contract.Lifecycles {
+	for _, l := range p.space.Contract.Lifecycles {
 		for _, d := range l.Durables {
-			if flaw := provision.HolderFlaw(p.Contract, p.Contract.Consumers[d.Consumer]); flaw != "" {
-				p.assessed.Warn(apply.Note, apply.KindContract, p.Contract.Name,
+			if flaw := provision.HolderFlaw(p.space.Contract, p.space.Contract.Consumers[d.Consumer]); flaw != "" {
+				p.assessed.Warn(apply.Note, apply.KindContract, p.space.Contract.Name,
 					"provision "+l.Name+" will fail for consumer "+d.Consumer+": the server does not accept "+flaw)
 			}
 		}
@@ -134,16 +134,16 @@ func (p *spacePlanner) checkLifecycles() {
 
 // auditInvariants reports the invariants that the contract breaks. The space works all the same, as far as nobody needs such a credential.
 func (p *spacePlanner) auditInvariants() {
-	if len(p.Contract.Invariants) == 0 {
+	if len(p.space.Contract.Invariants) == 0 {
 		return
 	}
-	warn := func(text string) { p.assessed.Warn(apply.Note, apply.KindContract, p.Contract.Name, text) }
-	report, err := audit.Contract(audit.Config{Contract: p.Contract, Topology: p.Topology.Name, Space: p.Name, Now: p.Env.Now(), NoDeputies: true})
+	warn := func(text string) { p.assessed.Warn(apply.Note, apply.KindContract, p.space.Contract.Name, text) }
+	report, err := audit.Contract(audit.Config{Contract: p.space.Contract, Topology: p.space.Topology.Name, Space: p.space.Name, Now: p.space.Env.Now(), NoDeputies: true})
 	if err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		warn("not all of it compiles, so mint may fail: " + first)
 	}
-	own := slice.Group(p.Contract.Invariants, func(inv *contract.Invariant) string { return inv.Code })
+	own := slice.Group(p.space.Contract.Invariants, func(inv *contract.Invariant) string { return inv.Code })
 	breaks := func(f audit.Finding) bool { return f.Severity == audit.Error && f.Counts() && own[f.Code] != nil }
 	broken := slice.Filter(cmp.Or(report, &audit.Report{}).Findings, breaks)
 	for _, found := range sorted.Values(slice.Group(broken, func(f audit.Finding) string { return f.Subject })) {
@@ -158,20 +158,20 @@ func (p *spacePlanner) auditInvariants() {
 
 // noteReissues counts the credentials of edited profiles that the new version would mint differently.
 func (p *spacePlanner) noteReissues(edited []string) error {
-	issued, err := p.Dir.Issued(p.Name, p.Env.Now())
+	issued, err := p.space.Dir.Issued(p.space.Name, p.space.Env.Now())
 	if err == nil {
-		issued, err = minted.StillValid(p.Dir, p.Name, issued)
+		issued, err = minted.StillValid(p.space.Dir, p.space.Name, issued)
 	}
 	byProfile := slice.Group(issued, func(i keydir.Issued) string { return i.Profile })
 	old := p.versions.Old.Contract
 	versions := &memo[string, *assess.Version]{}
 	for _, profile := range edited {
 		stale := slice.Filter(byProfile[profile], func(i keydir.Issued) bool {
-			follows := slices.ContainsFunc(p.Info.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
+			follows := slices.ContainsFunc(p.space.Info.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
 			was, unread := versions.get(i.Contract, func() (*assess.Version, error) { return p.mintedUnder(i.Contract) })
 			return !follows && (unread != nil || p.mintsOtherwise(was, i))
 		})
-		if len(stale) == 0 || p.Contract.Profiles[profile] == nil {
+		if len(stale) == 0 || p.space.Contract.Profiles[profile] == nil {
 			continue
 		}
 		names := sorted.Set(slice.Map(stale, func(i keydir.Issued) string { return minted.PrintedName(old, i) }))
@@ -183,20 +183,20 @@ func (p *spacePlanner) noteReissues(edited []string) error {
 
 // mintedUnder loads the version in the record of a credential. That of an earlier release has none.
 func (p *spacePlanner) mintedUnder(version string) (*assess.Version, error) {
-	inForce, _ := record.StoredVersion(p.Recorded) // readVersions has read it
+	inForce, _ := record.StoredVersion(p.space.Recorded) // readVersions has read it
 	if version == "" || version == inForce {
 		return p.versions.Old, nil
 	}
-	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(p.Recorded, version))
+	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(p.space.Recorded, version))
 	if err != nil {
 		return nil, err
 	}
-	return assess.NewVersion(was, placed, p.Name, p.Recorded.Replicas)
+	return assess.NewVersion(was, placed, p.space.Name, p.space.Recorded.Replicas)
 }
 
 func (p *spacePlanner) mintsOtherwise(was *assess.Version, i keydir.Issued) bool {
 	sameTerms := maps.Equal(was.Terms(i.Profile), p.versions.Next.Terms(i.Profile))
-	return !sameTerms || minted.LostBy(was.Contract, p.Contract, p.Recorded, i) != "" || minted.LostBy(p.Contract, was.Contract, p.Recorded, i) != ""
+	return !sameTerms || minted.LostBy(was.Contract, p.space.Contract, p.space.Recorded, i) != "" || minted.LostBy(p.space.Contract, was.Contract, p.space.Recorded, i) != ""
 }
 
 // noteScopedUsers names the live subscriptions that end. Only the users of a scoped key follow a contract at once.
@@ -204,14 +204,14 @@ func (p *spacePlanner) noteScopedUsers() error {
 	for _, acc := range slice.Filter(p.accounts.Accounts, func(acc AccountState) bool { return acc.Stored != nil }) {
 		scopes := map[string]jwtplan.Rescoped{}
 		for _, k := range p.accounts.PartsOf(acc.Name).Scoped {
-			next, err := p.ScopeOf(k)
+			next, err := p.space.ScopeOf(k)
 			if err != nil {
 				return err
 			}
 			scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: jwtplan.ScopeIn(acc.Stored.Claims, k.Key), Has: next}
 		}
-		clients, unseen := jwtplan.Subscribers(p.Env.Context, p.Servers.Set.Links(), acc.Stored.Claims, scopes, nil)
-		p.assessed.Add(assess.Subscriptions(p.AccountLabel(acc.Name), clients, unseen)...)
+		clients, unseen := jwtplan.Subscribers(p.space.Env.Context, p.space.Servers.Set.Links(), acc.Stored.Claims, scopes, nil)
+		p.assessed.Add(assess.Subscriptions(p.space.AccountLabel(acc.Name), clients, unseen)...)
 	}
 	return nil
 }

@@ -13,10 +13,10 @@ import (
 // checkConsumers adds to the plan the consumers that deliver more than the contract grants. A server checks a filter only when the
 // consumer is created or updated, so even a new credential would get those messages. apply does this for the spaces that it manages.
 func (p *spacePlanner) checkConsumers() error {
-	if !p.Provisioned() || p.ManagedByApply() || p.Request.CutFrom != "" {
+	if !p.space.Provisioned() || p.space.ManagedByApply() || p.space.Request.CutFrom != "" {
 		return nil
 	}
-	shape, err := resources.Declare(p.Contract, p.Topology, p.Name, p.Info.Replicas)
+	shape, err := resources.Declare(p.space.Contract, p.space.Topology, p.space.Name, p.space.Info.Replicas)
 	if err != nil {
 		return err
 	}
@@ -24,7 +24,7 @@ func (p *spacePlanner) checkConsumers() error {
 		if store.Actual == nil || !shape.NamesConsumers(store.Account, store.Stream) {
 			continue
 		}
-		target.ObserveConsumers(p.Env.Context, store, p.session)
+		target.ObserveConsumers(p.space.Env.Context, store, p.space.session)
 		if !store.ConsumersKnown {
 			p.assessed.Warn(apply.Unmet, apply.KindStream, store.Label, "its consumers cannot be checked, because not all of them have answered")
 		}

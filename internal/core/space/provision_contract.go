@@ -26,20 +26,20 @@ var schemaLine = lazy.Regexp(`\A# yaml-language-server: .*\n`)
 // contractActions shows how the contract that is being provisioned differs from the stored one, and which credentials keep what it no longer
 // grants.
 func (p *spacePlanner) contractActions() ([]provision.Action, error) {
-	stored, err := record.StoredVersion(p.Recorded)
-	if err != nil || p.Version == "" && stored == "" {
+	stored, err := record.StoredVersion(p.space.Recorded)
+	if err != nil || p.space.Version == "" && stored == "" {
 		return nil, err
 	}
-	stored = record.VersionOr(stored, p.Recorded.Contract)
-	next, texts := p.nextVersion()
+	stored = record.VersionOr(stored, p.space.Recorded.Contract)
+	next, texts := p.space.nextVersion()
 	if stored == "" {
 		return nil, p.noteUnversioned()
 	}
 	var actions []provision.Action
-	onlyExtends := record.BuiltIn(stored) && p.Contract.Base != nil && p.Contract.Base.Name == stored
+	onlyExtends := record.BuiltIn(stored) && p.space.Contract.Base != nil && p.space.Contract.Base.Name == stored
 	if stored != next && !onlyExtends {
-		was, _ := record.ContractFiles(record.AtEarlierVersion(p.Recorded, stored).Contract)
-		changed := provision.Action{Kind: provision.KindContract, Name: p.Contract.Name, Action: provision.Update, Diff: []string{}}
+		was, _ := record.ContractFiles(record.AtEarlierVersion(p.space.Recorded, stored).Contract)
+		changed := provision.Action{Kind: provision.KindContract, Name: p.space.Contract.Name, Action: provision.Update, Diff: []string{}}
 		for _, name := range sorted.Set(sorted.Keys(was), sorted.Keys(texts)) {
 			switch before, after := was[name], texts[name]; {
 			case before == nil:
@@ -53,35 +53,35 @@ func (p *spacePlanner) contractActions() ([]provision.Action, error) {
 		changed.Diff = append(changed.Diff, p.leftBehind(stored)...)
 		actions = append(actions, changed)
 	}
-	all, err := minted.OverprivilegedUnder(p.Dir, p.Recorded, p.Contract, next, p.Env.Now())
+	all, err := minted.OverprivilegedUnder(p.space.Dir, p.space.Recorded, p.space.Contract, next, p.space.Env.Now())
 	if len(all) == 0 {
 		return actions, err
 	}
 	lines := slice.Map(all, minted.Overprivileged.String)
 	return append(actions, provision.Action{Kind: provision.KindCredential, Name: "outdated", Action: provision.None,
-		Diff: append(lines, "to end them now: "+minted.RevokeCommand(p.Name))}), err
+		Diff: append(lines, "to end them now: "+minted.RevokeCommand(p.space.Name))}), err
 }
 
 // leftBehind returns a line of the plan for each store that only an earlier version declares.
 func (p *spacePlanner) leftBehind(version string) []string {
-	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(p.Recorded, version))
+	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(p.space.Recorded, version))
 	if err != nil {
 		return nil // the outdated credentials say that it cannot be read
 	}
-	return slice.Map(p.StrandedStores(was, placed), func(store string) string { return "no longer uses the " + store + ", which keeps its messages" })
+	return slice.Map(p.space.StrandedStores(was, placed), func(store string) string { return "no longer uses the " + store + ", which keeps its messages" })
 }
 
 // noteUnversioned says that the credentials of an earlier release cannot be compared with the contract that is stored first.
 func (p *spacePlanner) noteUnversioned() error {
-	if !p.Provisioned() {
+	if !p.space.Provisioned() {
 		return nil
 	}
-	issued, err := p.Dir.Issued(p.Name, p.Env.Now())
+	issued, err := p.space.Dir.Issued(p.space.Name, p.space.Env.Now())
 	if err == nil {
-		issued, err = minted.StillValid(p.Dir, p.Name, issued)
+		issued, err = minted.StillValid(p.space.Dir, p.space.Name, issued)
 	}
 	if len(issued) > 0 {
-		fmt.Fprintf(p.Env.Notes, "cotalctl: note: %s of an earlier release will count as minted under this contract; cotalctl audit finds "+
+		fmt.Fprintf(p.space.Env.Notes, "cotalctl: note: %s of an earlier release will count as minted under this contract; cotalctl audit finds "+
 			"the files that have more\n", textfmt.Count(len(issued), "valid credential"))
 	}
 	return err

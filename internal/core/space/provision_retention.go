@@ -16,8 +16,8 @@ import (
 // refuseShortRetention refuses an update that would keep fewer messages than an invariant of the contract requires. The audit reports
 // that too, but cannot bring the messages back.
 func (p *spacePlanner) refuseShortRetention(plan *provision.Plan) error {
-	for _, inv := range p.Contract.Invariants {
-		if inv.Severity != "error" || !inv.In(p.Topology.Name) {
+	for _, inv := range p.space.Contract.Invariants {
+		if inv.Severity != "error" || !inv.In(p.space.Topology.Name) {
 			continue
 		}
 		floors := map[string]any{}
@@ -26,12 +26,12 @@ func (p *spacePlanner) refuseShortRetention(plan *provision.Plan) error {
 		}
 		maps.Copy(floors, inv.Settings)
 		for _, id := range inv.On {
-			waived := slices.ContainsFunc(p.Contract.Waivers, func(w *contract.Waiver) bool {
-				return w.Code == inv.Code && w.About == id && !w.Expired(p.Env.Now())
+			waived := slices.ContainsFunc(p.space.Contract.Waivers, func(w *contract.Waiver) bool {
+				return w.Code == inv.Code && w.About == id && !w.Expired(p.space.Env.Now())
 			})
 			for _, key := range sorted.Keys(floors) {
 				required, stated := floors[key].(int64)
-				limit, _ := p.Contract.Resources[id].Config[key].(int64)
+				limit, _ := p.space.Contract.Resources[id].Config[key].(int64)
 				if !stated || !jsmodel.Stream.Of(key).Drops || !keepsLess(limit, required) || waived {
 					continue
 				}
@@ -49,7 +49,7 @@ func keepsLess(limit, than int64) bool { return limit > 0 && (than <= 0 || limit
 
 // refuseUpdate refuses the action that lowers a limit of a store, if the plan has one.
 func (p *spacePlanner) refuseUpdate(plan *provision.Plan, store, key, why string) error {
-	scope, err := compile.NewScope(p.Contract, p.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: p.Name}})
+	scope, err := compile.NewScope(p.space.Contract, p.space.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: p.space.Name}})
 	if err != nil {
 		return err
 	}

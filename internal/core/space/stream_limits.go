@@ -43,16 +43,16 @@ func (s *Space) shares(old record.Record) (bool, error) {
 
 // sharesActions plans to give an existing space its shares, or to take them away.
 func (p *spacePlanner) sharesActions() []provision.Action {
-	if !p.Provisioned() || p.Info.Shares == p.Recorded.Shares {
+	if !p.space.Provisioned() || p.space.Info.Shares == p.space.Recorded.Shares {
 		return nil
 	}
 	bound := "1 GiB, or to an eighth of the servers' storage if that is less"
-	if p.Info.Limits.MaxBytes != 0 {
-		bound = textfmt.Size(p.Info.Limits.MaxBytes)
+	if p.space.Info.Limits.MaxBytes != 0 {
+		bound = textfmt.Size(p.space.Info.Limits.MaxBytes)
 	}
 	diff := []string{"off -> on", "the plane bounds each stream of messages to " + bound,
 		"it drops messages of the largest senders from a stream that is too large already; cotalctl status shows the sizes"}
-	if !p.Info.Shares {
+	if !p.space.Info.Shares {
 		diff = []string{"on -> off", "one member can fill the space"}
 	}
 	return []provision.Action{{Kind: provision.KindConfig, Name: "shares", Action: provision.Update, Diff: diff}}

@@ -122,7 +122,7 @@ func readBundle(s *space.Space, streams Inventory) (*keydir.Bundle, []backup.Acc
 	}
 	var listed []backup.Account
 	for _, a := range own {
-		if _, _, err := takeOver(s, a); err != nil {
+		if _, _, err := mergeServerChanges(s, a); err != nil {
 			return nil, nil, err
 		}
 		listed = append(listed, backup.Account{Name: a.Name, Key: a.Public, Streams: manifestStreams(s, streams[a.Name])})

@@ -18,12 +18,12 @@ import (
 
 // A shut account (see [Block]) accepts no connection, not even cotalctl's. cotalctl connects instead to a temporary account that
 // imports these subjects (ADR 102).
-var passage = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks}, Out: snapshot.Delivery, In: snapshot.Chunks}
+var exportImport = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks}, Out: snapshot.Delivery, In: snapshot.Chunks}
 
-const passagePrefix = "shut."
+const importPrefix = "shut."
 
-// takeOver merges in the changes that other programs made to an account on the servers. It returns the account and the servers' JWTs.
-func takeOver(s *space.Space, a *keydir.Account) (*keydir.Account, []string, error) {
+// mergeServerChanges merges in the changes that other programs made to an account on the servers. It returns the account and the servers' JWTs.
+func mergeServerChanges(s *space.Space, a *keydir.Account) (*keydir.Account, []string, error) {
 	s.Writer().DropReadings()
 	held, err := s.Servers.JWTsOf(a.Public)
 	if err != nil {
@@ -46,9 +46,9 @@ func Block(s *space.Space) error {
 		return err
 	}
 	for _, a := range slices.Backward(own) { // the callout first: without its service, logins would fail as unauthorized
-		a, held, err := takeOver(s, a)
+		a, held, err := mergeServerChanges(s, a)
 		if err == nil {
-			err = pushBlocked(s, a.JWT, held, passage, nil)
+			err = pushBlocked(s, a.JWT, held, exportImport, nil)
 		}
 		if err != nil {
 			return err
@@ -111,7 +111,7 @@ func unblockAccounts(s *space.Space) error {
 		return err
 	}
 	for _, a := range own {
-		a, held, err := takeOver(s, a)
+		a, held, err := mergeServerChanges(s, a)
 		if err != nil {
 			return err
 		}

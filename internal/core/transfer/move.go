@@ -28,21 +28,23 @@ func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]str
 	to.PlanOnly, to.Away = true, true
 	there := space.NewSpace(s.Env, to.Request, space.ToRestore).WithContract(s.Name, s.Info, s.Contract, s.Topology)
 	defer there.Close()
-	i := &importer{Space: there, want: to, contents: contents{bundle, streams}, note: new(keydir.Restoring)}
+	i := &importer{space: there, want: to, contents: contents{bundle, streams}, progress: new(keydir.Restoring)}
 	if rec, err := record.Read(to.Dir, s.Name); err != nil {
 		return nil, err
 	} else if rec.Contract != "" {
-		i.note.Before = &rec.SpaceInfo // the space exists there, so its streams have already reserved storage
+		i.progress.Before = &rec.SpaceInfo // the space exists there, so its streams have already reserved storage
 	}
-	twins := func() error { return keydir.CheckRestoredCaseCollisions(i.Dir, i.Name, sorted.Keys(bundle.Accounts)) }
+	twins := func() error {
+		return keydir.CheckRestoredCaseCollisions(i.space.Dir, i.space.Name, sorted.Keys(bundle.Accounts))
+	}
 	unserved := func() error {
 		sameBroker := slices.ContainsFunc(sorted.Keys(ServerNames(s)), func(id string) bool { return ServerNames(there)[id] != "" })
-		if i.note.Before != nil || sameBroker { // the move drops an old copy, and refuses the other case
+		if i.progress.Before != nil || sameBroker { // the move drops an old copy, and refuses the other case
 			return nil
 		}
 		return i.checkAccounts()
 	}
-	if err := target.InTurn(i.setReplicas, i.dropPlacements, i.OpenDir, twins, i.checkOwners, i.checkSentinel, i.connect, i.checkPushes,
+	if err := target.InTurn(i.setReplicas, i.dropPlacements, i.space.OpenDir, twins, i.checkOwners, i.checkSentinel, i.connect, i.checkPushes,
 		unserved, i.checkServers, i.checkSystemKeys); err != nil {
 		return nil, err
 	}
@@ -65,5 +67,5 @@ func Drop(s *space.Space) error {
 		}
 		note = &keydir.Restoring{Mark: s.Info.Away, Stage: keydir.RestoreProven, Seeds: sorted.Keys(bundle.Seeds)}
 	}
-	return giveUp(s, note)
+	return undo(s, note)
 }

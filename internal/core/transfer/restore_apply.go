@@ -22,17 +22,17 @@ import (
 
 // apply runs the steps of a restore. Each step can be repeated, and i.note records the finished ones.
 func (i *importer) apply() error {
-	steps := []func() error{i.mark, i.unpack, i.clear, func() error { return i.WhileUnlocked(i.fill) }}
-	if i.note.Stage >= keydir.RestoreProven {
-		keepFlags := func() error { return i.reach(i.note.Stage) }
+	steps := []func() error{i.mark, i.unpack, i.clear, func() error { return i.space.WhileUnlocked(i.fill) }}
+	if i.progress.Stage >= keydir.RestoreProven {
+		keepFlags := func() error { return i.saveProgress(i.progress.Stage) }
 		steps = []func() error{keepFlags, i.refill}
 	}
 	if err := target.InTurn(steps...); err != nil || i.want.StayShut {
 		return err
 	}
-	err := target.InTurn(i.settleCredentials, i.repeatLockouts, func() error { return Unblock(i.Space) })
+	err := target.InTurn(i.settleCredentials, i.repeatRevocations, func() error { return Unblock(i.space) })
 	if err != nil {
-		fmt.Fprintln(i.Env.Notes, "cotalctl: note: the streams are restored, but clients may be unable to connect until you run this again")
+		fmt.Fprintln(i.space.Env.Notes, "cotalctl: note: the streams are restored, but clients may be unable to connect until you run this again")
 	}
 	return err
 }
@@ -41,83 +41,83 @@ func (i *importer) partOf(account, stream string) string {
 	return streamPart(account, slices.IndexFunc(i.Streams[account], func(s snapshot.Stream) bool { return s.Name == stream }))
 }
 
-func (i *importer) reach(stage int) error {
-	i.note.Stage = max(i.note.Stage, stage)
-	write := func(d *keydir.Dir) error { return d.NoteRestoring(i.Name, i.note) }
-	if !i.Dir.Locked() { // see [Space.WhileUnlocked]
-		return space.Edit(i.Env, i.Dir.Path(), space.UntilFree, write)
+func (i *importer) saveProgress(stage int) error {
+	i.progress.Stage = max(i.progress.Stage, stage)
+	write := func(d *keydir.Dir) error { return d.NoteRestoring(i.space.Name, i.progress) }
+	if !i.space.Dir.Locked() { // see [Space.WhileUnlocked]
+		return space.Edit(i.space.Env, i.space.Dir.Path(), space.UntilFree, write)
 	}
-	return write(i.Dir)
+	return write(i.space.Dir)
 }
 
 // mark writes the progress note, the contract, and then the record with the Away mark. The contract comes before the record because a
 // starting broker loads the contract of every record.
 func (i *importer) mark() error {
 	for _, public := range sorted.Keys(i.Bundle.Seeds) {
-		if had, err := i.Dir.HasSeed(public); err != nil {
+		if had, err := i.space.Dir.HasSeed(public); err != nil {
 			return err
-		} else if !had && !slices.Contains(i.note.Seeds, public) {
-			i.note.Seeds = append(i.note.Seeds, public)
+		} else if !had && !slices.Contains(i.progress.Seeds, public) {
+			i.progress.Seeds = append(i.progress.Seeds, public)
 		}
 	}
-	if err := i.reach(keydir.RestoreFiles); err != nil {
+	if err := i.saveProgress(keydir.RestoreFiles); err != nil {
 		return err
 	}
-	folder, replicas := filepath.Join(i.Dir.Path(), "spaces", i.Name), i.Info.Replicas
+	folder, replicas := filepath.Join(i.space.Dir.Path(), "spaces", i.space.Name), i.space.Info.Replicas
 	var err error
-	switch own, isOwn := strings.CutPrefix(i.Info.Contract, "./"); {
-	case i.note.Keep:
-		i.Info = *i.note.Before
+	switch own, isOwn := strings.CutPrefix(i.space.Info.Contract, "./"); {
+	case i.progress.Keep:
+		i.space.Info = *i.progress.Before
 	case isOwn:
-		i.Info.Contract, err = i.copyContract(own, folder)
-	case record.ManagedByApply(record.Record{SpaceInfo: i.Info, Space: i.Name}):
-		_, err = i.copyContract(filepath.Base(i.Info.Contract), folder)
+		i.space.Info.Contract, err = i.copyContract(own, folder)
+	case record.ManagedByApply(record.Record{SpaceInfo: i.space.Info, Space: i.space.Name}):
+		_, err = i.copyContract(filepath.Base(i.space.Info.Contract), folder)
 	}
 	if err != nil {
 		return err
 	}
-	i.Info.Away, i.Info.Replicas = i.note.Mark, replicas
-	return i.WriteRecord()
+	i.space.Info.Away, i.space.Info.Replicas = i.progress.Mark, replicas
+	return i.space.WriteRecord()
 }
 
 // unpack writes the backup's files. It first makes the servers refuse connections to the new accounts, because server.conf may preload
 // those accounts as soon as the directory has them.
 func (i *importer) unpack() error {
-	if i.note.Before == nil {
+	if i.progress.Before == nil {
 		for id, c := range i.claims() {
-			held, err := i.Servers.JWTsOf(c.Subject)
+			held, err := i.space.Servers.JWTsOf(c.Subject)
 			if err == nil {
-				err = pushBlocked(i.Space, i.Bundle.Accounts[id], held, passage, nil)
+				err = pushBlocked(i.space, i.Bundle.Accounts[id], held, exportImport, nil)
 			}
 			if err != nil {
 				return err
 			}
 		}
 	}
-	if err := i.Update(func(r accounts.Locked) error { return r.Restore(i.Bundle, i.note) }); err != nil {
+	if err := i.space.Update(func(r accounts.Locked) error { return r.Restore(i.Bundle, i.progress) }); err != nil {
 		return err
 	}
-	if i.note.Before != nil {
-		if err := Block(i.Space); err != nil {
+	if i.progress.Before != nil {
+		if err := Block(i.space); err != nil {
 			return err
 		}
 	}
-	return i.WriteConfig()
+	return i.space.WriteConfig()
 }
 
 // clear deletes the streams that are not restored yet: empty ones, and partial ones from a killed run.
 func (i *importer) clear() error {
-	if !i.again {
+	if !i.resumed {
 		if err := i.checkEmpty(); errors.Is(err, errHoldsMessages) { // a client published before the account was shut
-			return errors.Join(err, giveUp(i.Space, i.note))
+			return errors.Join(err, undo(i.space, i.progress))
 		} else if err != nil {
 			return err
 		}
 	}
-	if err := i.reach(keydir.RestoreStreams); err != nil {
+	if err := i.saveProgress(keydir.RestoreStreams); err != nil {
 		return err
 	}
-	return deleteStreams(i.Space, i.again, func(account, name string) bool { return !slices.Contains(i.note.Done, i.partOf(account, name)) })
+	return deleteStreams(i.space, i.resumed, func(account, name string) bool { return !slices.Contains(i.progress.Done, i.partOf(account, name)) })
 }
 
 func deleteStreams(s *space.Space, cutOff bool, chosen func(account, name string) bool) error {
@@ -144,10 +144,10 @@ func restoreRound(s snapshot.Stream) int {
 
 // fill restores the streams, and verifies those that an earlier run restored.
 func (i *importer) fill() error {
-	done := slices.Clone(i.note.Done)
-	proven := i.note.Stage >= keydir.RestoreProven // clients may have changed those since
+	done := slices.Clone(i.progress.Done)
+	proven := i.progress.Stage >= keydir.RestoreProven // clients may have changed those since
 	var mu sync.Mutex
-	err := inRounds(i.Space, i.Streams, snapshot.Restoring(), restoreRound, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
+	err := inRounds(i.space, i.Streams, snapshot.Restoring(), restoreRound, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
 		if slices.Contains(done, name) {
 			if proven {
 				return nil
@@ -171,25 +171,25 @@ func (i *importer) fill() error {
 		mu.Lock()
 		defer mu.Unlock()
 		i.noteLosses(*stream, rewound)
-		space.ReportStep(i.Env, streamAction(strings.Split(name, "/")[1], *stream))
-		i.note.Done = append(i.note.Done, name)
-		return i.reach(keydir.RestoreStreams)
+		space.ReportStep(i.space.Env, streamAction(strings.Split(name, "/")[1], *stream))
+		i.progress.Done = append(i.progress.Done, name)
+		return i.saveProgress(keydir.RestoreStreams)
 	})
-	if err != nil && i.note.Stage == keydir.RestoreOpening {
+	if err != nil && i.progress.Stage == keydir.RestoreOpening {
 		return exit.Failed(err, "the space stays closed to clients: run the command again to continue")
 	} else if err != nil {
 		return exit.Failed(err, "the space stays closed to clients: run the command again to continue, or abandon the restore with --undo")
 	}
-	return i.reach(keydir.RestoreProven)
+	return i.saveProgress(keydir.RestoreProven)
 }
 
 func (i *importer) noteLosses(s snapshot.Stream, rewound []string) {
 	if len(rewound) > 0 {
-		fmt.Fprintf(i.Env.Notes, "cotalctl: warning: %d durables of stream %s, such as %s, deliver from their start again: the snapshot of "+
+		fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: %d durables of stream %s, such as %s, deliver from their start again: the snapshot of "+
 			"nats-server %s does not have them\n", len(rewound), s.Name, rewound[0], s.Server)
 	}
-	if i.Servers.Broker != nil && s.Settings().Storage == "memory" && s.Kept().State.Messages > 0 {
-		fmt.Fprintf(i.Env.Notes, "cotalctl: warning: the messages of stream %s are in memory, and are lost when this command exits: no broker is running\n", s.Name)
+	if i.space.Servers.Broker != nil && s.Settings().Storage == "memory" && s.Kept().State.Messages > 0 {
+		fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: the messages of stream %s are in memory, and are lost when this command exits: no broker is running\n", s.Name)
 	}
 }
 
@@ -216,8 +216,8 @@ func beginOpening(s *space.Space, note *keydir.Restoring) error {
 // ErrNoImport says that a space has no unfinished import.
 var ErrNoImport = errors.New("no unfinished restore")
 
-// GiveUpImport removes everything that an unfinished import created. It fails once clients may have been admitted.
-func GiveUpImport(env *space.Env, req space.Request) error {
+// UndoImport removes everything that an unfinished import created. It fails once clients may have been admitted.
+func UndoImport(env *space.Env, req space.Request) error {
 	none := exit.Refused(fmt.Errorf("space %s has %w", req.Name, ErrNoImport), "")
 	if rec, err := record.Read(req.Dir, req.Name); err != nil || rec.Away == "" {
 		return cmp.Or(err, none)
@@ -235,11 +235,11 @@ func GiveUpImport(env *space.Env, req space.Request) error {
 	case note.Stage == keydir.RestoreOpening:
 		return exit.Refused(fmt.Errorf("space %s is restored, and clients may have used it", s.Name), "run the restore again to finish it")
 	}
-	return giveUp(s, note)
+	return undo(s, note)
 }
 
-// giveUp undoes a restore. Servers do not allow deleting an account, so a new space's accounts stay there and refuse connections.
-func giveUp(s *space.Space, note *keydir.Restoring) error {
+// undo undoes a restore. Servers do not allow deleting an account, so a new space's accounts stay there and refuse connections.
+func undo(s *space.Space, note *keydir.Restoring) error {
 	if note.Stage >= keydir.RestoreStreams {
 		cutOff := note.Stage == keydir.RestoreStreams
 		note.Stage, note.Done = keydir.RestoreStreams, nil

@@ -18,7 +18,7 @@ import (
 // checkClients compares the servers with what the run itself and the space's clients need of a connection.
 func (i *importer) checkClients(found *doctor.Snapshot, streams []snapshot.Stream) error {
 	const ownConnections = 2 // beyond those of the plan
-	if !i.Servers.External() {
+	if !i.space.Servers.External() {
 		return nil
 	}
 	var webSocket, mqtt, leaf bool
@@ -37,8 +37,8 @@ func (i *importer) checkClients(found *doctor.Snapshot, streams []snapshot.Strea
 		mqtt = mqtt || varz.MQTTPort != 0
 		leaf = leaf || varz.LeafPort != 0
 	}
-	for _, lack := range space.LackedListeners(i.Contract, i.Name, webSocket, mqtt, leaf) {
-		i.Servers.Say("warning: " + lack + " to broker config, or its clients cannot connect")
+	for _, lack := range space.LackedListeners(i.space.Contract, i.space.Name, webSocket, mqtt, leaf) {
+		i.space.Servers.Say("warning: " + lack + " to broker config, or its clients cannot connect")
 	}
 	return i.checkPayload(streams, payload)
 }
@@ -59,7 +59,7 @@ func (i *importer) checkPayload(streams []snapshot.Stream, limit int) error {
 		}
 	}
 	if len(unknown) > 0 {
-		i.Servers.Say(fmt.Sprintf("warning: max_payload was %d and is %d here, so the run fails with the space shut if %s has a larger message",
+		i.space.Servers.Say(fmt.Sprintf("warning: max_payload was %d and is %d here, so the run fails with the space shut if %s has a larger message",
 			source, limit, apply.Names(unknown)))
 	}
 	return nil
@@ -68,32 +68,32 @@ func (i *importer) checkPayload(streams []snapshot.Stream, limit int) error {
 // checkSystemKeys finds what would stop [beginOpening], and names the users who lose their logins. It draws no key, because those of
 // an ssh-agent are counted.
 func (i *importer) checkSystemKeys() error {
-	if i.note.Keep {
+	if i.progress.Keep {
 		return nil
 	}
-	if i.Dir != nil && i.Dir.Guest() {
-		return i.CheckNoSystemProfile()
+	if i.space.Dir != nil && i.space.Dir.Guest() {
+		return i.space.CheckNoSystemProfile()
 	}
-	e, err := i.EditSystem()
+	e, err := i.space.EditSystem()
 	if err != nil {
 		return err
 	}
-	for _, p := range sorted.Values(i.Contract.Profiles) {
-		role := record.SystemRole(i.Name, p.Name)
-		if record.HasSystemKey(i.Contract, i.Topology, p) && keydir.ScopesByRole(e.Versions[0], role)[role] == nil {
+	for _, p := range sorted.Values(i.space.Contract.Profiles) {
+		role := record.SystemRole(i.space.Name, p.Name)
+		if record.HasSystemKey(i.space.Contract, i.space.Topology, p) && keydir.ScopesByRole(e.Versions[0], role)[role] == nil {
 			e.Actions = append(e.Actions, space.SystemKeyAction(role, provision.Create))
-			fmt.Fprintf(i.Env.Notes, "cotalctl: warning: no backup has the system account, so the users of profile %s need new credentials; "+
+			fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: no backup has the system account, so the users of profile %s need new credentials; "+
 				"afterwards, mint them again\n", p.Name)
 		}
 	}
-	return i.CheckSystem(e)
+	return i.space.CheckSystem(e)
 }
 
 // noteCallout names the service that a directory's machine may have taken with it.
 func (i *importer) noteCallout() error {
-	if i.Info.Callout && !i.Info.Plane && (i.note.Before == nil || i.isCopy()) {
-		fmt.Fprintf(i.Env.Notes, "cotalctl: note: logins to space %s need cotalctl callout serve; if its keys.json is lost, "+
-			"first run cotalctl callout provision --rotate\n", i.Name)
+	if i.space.Info.Callout && !i.space.Info.Plane && (i.progress.Before == nil || i.isCopy()) {
+		fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: logins to space %s need cotalctl callout serve; if its keys.json is lost, "+
+			"first run cotalctl callout provision --rotate\n", i.space.Name)
 	}
 	return nil
 }

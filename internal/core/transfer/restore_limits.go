@@ -21,16 +21,16 @@ import (
 func (i *importer) checkLimits(js *doctor.JetStream) error {
 	own := i.claims()
 	for id := range own {
-		if !i.note.Keep {
+		if !i.progress.Keep {
 			break
 		}
-		if a, err := i.Dir.Account(i.Name, id); err == nil {
+		if a, err := i.space.Dir.Account(i.space.Name, id); err == nil {
 			own[id] = a.Claims
 		}
 	}
 	rooms := space.RoomsOf(js)
-	outside := sync.OnceValues(func() ([]*jwt.AccountClaims, error) { return i.Dir.ClaimsOutside(i.Name) })
-	i.Spare = map[string]int64{}
+	outside := sync.OnceValues(func() ([]*jwt.AccountClaims, error) { return i.space.Dir.ClaimsOutside(i.space.Name) })
+	i.space.Spare = map[string]int64{}
 	for _, key := range sorted.Keys(rooms) {
 		need, accounts := space.SumOfLimits(sorted.Values(own), key)
 		if accounts == 0 {
@@ -41,7 +41,7 @@ func (i *importer) checkLimits(js *doctor.JetStream) error {
 			return err
 		}
 		taken, _ := space.SumOfLimits(others, key)
-		if i.note.Before == nil && !i.again { // otherwise the reserved bytes include the space's own
+		if i.progress.Before == nil && !i.resumed { // otherwise the reserved bytes include the space's own
 			taken = max(taken, rooms[key].Reserved)
 		}
 		left := space.Room(rooms[key].Max, 0, uint64(taken))
@@ -49,7 +49,7 @@ func (i *importer) checkLimits(js *doctor.JetStream) error {
 			return exit.Refused(fmt.Errorf("the accounts' limits on %s add up to %d bytes, but the server can reserve only %d more", key, need, max(0, left)),
 				"use a cluster, or a stock server with a higher "+space.StorageSetting[key])
 		}
-		i.Spare[key] = min(left-need, space.Room(rooms[key].Max, 0, uint64(rooms[key].Reserved))) / accounts
+		i.space.Spare[key] = min(left-need, space.Room(rooms[key].Max, 0, uint64(rooms[key].Reserved))) / accounts
 	}
 	return nil
 }

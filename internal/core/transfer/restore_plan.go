@@ -34,11 +34,11 @@ func (i *importer) claims() map[string]*jwt.AccountClaims {
 
 // checkDirectory fails if the space's name or an account key belongs to another space. It also finds where an earlier run stopped.
 func (i *importer) checkDirectory() error {
-	i.note = &keydir.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored"), EndCredentials: i.want.EndCredentials}
-	if i.Dir == nil {
+	i.progress = &keydir.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored"), EndCredentials: i.want.EndCredentials}
+	if i.space.Dir == nil {
 		return nil
 	}
-	if err := keydir.CheckRestoredCaseCollisions(i.Dir, i.Name, sorted.Keys(i.Bundle.Accounts)); err != nil {
+	if err := keydir.CheckRestoredCaseCollisions(i.space.Dir, i.space.Name, sorted.Keys(i.Bundle.Accounts)); err != nil {
 		return err
 	}
 	if err := i.checkOwners(); err != nil {
@@ -47,66 +47,68 @@ func (i *importer) checkDirectory() error {
 	if err := i.checkSentinel(); err != nil {
 		return err
 	}
-	earlier, err := i.Dir.Restoring(i.Name)
+	earlier, err := i.space.Dir.Restoring(i.space.Name)
 	if err != nil {
 		return err
 	}
 	if earlier != nil {
 		return i.resume(earlier)
 	}
-	rec, err := record.Read(i.Request.Dir, i.Name)
+	rec, err := record.Read(i.space.Request.Dir, i.space.Name)
 	if away := rec.Here(); err == nil && away != nil && !i.want.Away {
 		return exit.Refused(errors.Unwrap(away), "finish or undo an interrupted move; if the space has moved and its new broker is lost, try the backup "+
-			"in a new directory, then delete the old copy here with cotalctl space move "+i.Name+" --drop, and restore again")
+			"in a new directory, then delete the old copy here with cotalctl space move "+i.space.Name+" --drop, and restore again")
 	}
 	if err != nil || rec.Contract == "" {
 		return err
 	}
-	i.note.Before = &rec.SpaceInfo
-	return i.chooseLeader()
+	i.progress.Before = &rec.SpaceInfo
+	return i.chooseWinner()
 }
 
 // resume continues an unfinished restore. With a different backup it starts over, unless clients may have been admitted.
 func (i *importer) resume(earlier *keydir.Restoring) error {
-	other := earlier.Backup != i.note.Backup
+	other := earlier.Backup != i.progress.Backup
 	switch {
-	case earlier.Mark != i.note.Mark:
-		return record.Record{keydir.SpaceInfo{Away: earlier.Mark}, i.Request.Dir, i.Name}.Here()
+	case earlier.Mark != i.progress.Mark:
+		return record.Record{keydir.SpaceInfo{Away: earlier.Mark}, i.space.Request.Dir, i.space.Name}.Here()
 	case other && earlier.Stage == keydir.RestoreOpening:
-		return exit.Refused(fmt.Errorf("space %s was restored from backup %s, and may be in use", i.Name, earlier.Backup),
+		return exit.Refused(fmt.Errorf("space %s was restored from backup %s, and may be in use", i.space.Name, earlier.Backup),
 			"run it again with that backup, to open the rest of its accounts")
 	case other:
-		earlier.Backup, earlier.Done, earlier.Stage = i.note.Backup, nil, min(earlier.Stage, keydir.RestoreStreams)
+		earlier.Backup, earlier.Done, earlier.Stage = i.progress.Backup, nil, min(earlier.Stage, keydir.RestoreStreams)
 	}
 	if earlier.EndCredentials && !i.want.EndCredentials {
-		fmt.Fprintln(i.Env.Notes, "cotalctl: note: the unfinished restore had --end-credentials, so this run ends them")
+		fmt.Fprintln(i.space.Env.Notes, "cotalctl: note: the unfinished restore had --end-credentials, so this run ends them")
 	}
 	earlier.EndCredentials = earlier.EndCredentials || i.want.EndCredentials
-	i.note, i.again = earlier, earlier.Stage >= keydir.RestoreStreams
+	i.progress, i.resumed = earlier, earlier.Stage >= keydir.RestoreStreams
 	if other && earlier.Keep { // otherwise the directory's version is gone already
-		return i.chooseLeader()
+		return i.chooseWinner()
 	}
 	return nil
 }
 
 // checkOwners fails if the directory has one of the backup's accounts elsewhere, or another one in its place.
 func (i *importer) checkOwners() error {
-	all, err := i.Dir.Accounts()
+	all, err := i.space.Dir.Accounts()
 	if err != nil {
 		return err
 	}
 	claims := i.claims()
 	for id, c := range claims {
-		at := slices.IndexFunc(all, func(a *keydir.Account) bool { return a.Public == c.Subject || a.Space == i.Name && a.Account == id })
+		at := slices.IndexFunc(all, func(a *keydir.Account) bool {
+			return a.Public == c.Subject || a.Space == i.space.Name && a.Account == id
+		})
 		switch {
-		case c.Subject == i.Dir.SystemAccount():
+		case c.Subject == i.space.Dir.SystemAccount():
 			return exit.Refused(fmt.Errorf("account %s has the key of the system account", c.Name), "")
 		case at < 0:
 		case all[at].Public != c.Subject:
-			return exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, the backup's is %s", show.Path(i.Request.Dir), i.Name,
+			return exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, the backup's is %s", show.Path(i.space.Request.Dir), i.space.Name,
 				all[at].Public, c.Subject), "name another directory with --dir")
-		case all[at].Space != i.Name || all[at].Account != id:
-			return exit.Refused(fmt.Errorf("account %s is already in %s as %s", c.Subject, show.Path(i.Request.Dir), all[at].Name),
+		case all[at].Space != i.space.Name || all[at].Account != id:
+			return exit.Refused(fmt.Errorf("account %s is already in %s as %s", c.Subject, show.Path(i.space.Request.Dir), all[at].Name),
 				"name another directory with --dir")
 		}
 	}
@@ -118,44 +120,44 @@ func (i *importer) checkSentinel() error {
 	if callout, _ := keydir.ParseCallout("", i.Bundle.Files[keydir.CalloutFile]); callout.Sentinel == "" {
 		return nil
 	}
-	_, other, err := i.Dir.DefaultSentinel()
-	if err == nil && other != "" && other != i.Name {
-		return exit.Refused(fmt.Errorf("the callouts of the spaces %s and %s both handle logins without a JWT", other, i.Name),
+	_, other, err := i.space.Dir.DefaultSentinel()
+	if err == nil && other != "" && other != i.space.Name {
+		return exit.Refused(fmt.Errorf("the callouts of the spaces %s and %s both handle logins without a JWT", other, i.space.Name),
 			"a broker has one default_sentinel: name another directory with --dir")
 	}
 	if other == "" {
-		fmt.Fprintf(i.Env.Notes, "cotalctl: note: the callout of space %s needs default_sentinel: afterwards, restart the servers with "+
-			"the output of cotalctl broker config\n", i.Name)
+		fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: the callout of space %s needs default_sentinel: afterwards, restart the servers with "+
+			"the output of cotalctl broker config\n", i.space.Name)
 	}
 	return err
 }
 
 // checkAccounts refuses accounts that are in use on the servers.
 func (i *importer) checkAccounts() error {
-	if i.Dir == nil || i.again {
+	if i.space.Dir == nil || i.resumed {
 		return nil
 	}
 	known := false
 	for id, c := range i.claims() {
-		held, err := i.Servers.JWTsOf(c.Subject)
-		if err == nil && i.note.Before != nil {
+		held, err := i.space.Servers.JWTsOf(c.Subject)
+		if err == nil && i.progress.Before != nil {
 			err = i.checkNewest(id, c, held)
 		}
 		if err != nil {
 			return err
 		}
-		if i.note.Before == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && !keydir.BlocksConnections(token) }) {
-			return exit.Refused(fmt.Errorf("account %s (%s) is on the servers but not in %s", c.Name, c.Subject, show.Path(i.Request.Dir)),
+		if i.progress.Before == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && !keydir.BlocksConnections(token) }) {
+			return exit.Refused(fmt.Errorf("account %s (%s) is on the servers but not in %s", c.Name, c.Subject, show.Path(i.space.Request.Dir)),
 				"name the directory that has it with --dir")
 		}
 		known = known || slices.ContainsFunc(held, func(token string) bool { return token != "" })
 	}
-	if !known || i.note.Before == nil {
+	if !known || i.progress.Before == nil {
 		return nil
 	}
 	err := i.checkUnused()
 	if errors.Is(err, errHoldsMessages) && i.restoredBefore() {
-		return exit.Refused(fmt.Errorf("space %s %w: a restore would replace its messages", i.Name, ErrRestored),
+		return exit.Refused(fmt.Errorf("space %s %w: a restore would replace its messages", i.space.Name, ErrRestored),
 			"to go back to the backup once more, restore into another directory")
 	}
 	return err
@@ -163,17 +165,17 @@ func (i *importer) checkAccounts() error {
 
 // checkNewest fails if another copy of the directory has changed an account since the version that the restore would keep.
 func (i *importer) checkNewest(id string, c *jwt.AccountClaims, held []string) (err error) {
-	a := &keydir.Account{Space: i.Name, Name: c.Name, Public: c.Subject, JWT: i.Bundle.Accounts[id]}
-	if i.note.Keep {
-		if a, err = i.Dir.Account(i.Name, id); err != nil {
+	a := &keydir.Account{Space: i.space.Name, Name: c.Name, Public: c.Subject, JWT: i.Bundle.Accounts[id]}
+	if i.progress.Keep {
+		if a, err = i.space.Dir.Account(i.space.Name, id); err != nil {
 			return err
 		}
 	}
 	news := slices.DeleteFunc(slices.Clone(held), keydir.BlocksConnections)
-	if own, err := i.Dir.Account(i.Name, id); err == nil {
-		news = slices.DeleteFunc(news, func(token string) bool { return i.Dir.CheckCurrent(own, []string{token}) == nil })
+	if own, err := i.space.Dir.Account(i.space.Name, id); err == nil {
+		news = slices.DeleteFunc(news, func(token string) bool { return i.space.Dir.CheckCurrent(own, []string{token}) == nil })
 	}
-	return i.Dir.CheckCurrent(a, news)
+	return i.space.Dir.CheckCurrent(a, news)
 }
 
 // ErrRestored is returned for a backup that has already been restored here.
@@ -181,15 +183,15 @@ var ErrRestored = errors.New("was restored from this backup before")
 
 // restoredBefore reports whether this backup was restored here and the servers still have its messages. The store may have been lost since.
 func (i *importer) restoredBefore() bool {
-	if id, err := i.Dir.RestoredFrom(i.Name); err != nil || id != i.note.Backup {
+	if id, err := i.space.Dir.RestoredFrom(i.space.Name); err != nil || id != i.progress.Backup {
 		return false
 	}
-	return eachAccount(i.Space, snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+	return eachAccount(i.space, snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
 		for _, want := range i.Streams[a.Name] {
 			if want.Settings().Storage == "memory" {
 				continue
 			}
-			if got, err := c.Info(i.Env.Context, want.Name); err != nil || got.State.LastSeq < want.State.LastSeq {
+			if got, err := c.Info(i.space.Env.Context, want.Name); err != nil || got.State.LastSeq < want.State.LastSeq {
 				return cmp.Or(err, errHoldsMessages)
 			}
 		}
@@ -199,7 +201,7 @@ func (i *importer) restoredBefore() bool {
 
 // checkServers fails if the servers cannot read the snapshots, are too few, or lack room.
 func (i *importer) checkServers() error {
-	if i.Dir == nil {
+	if i.space.Dir == nil {
 		return nil
 	}
 	found, err := i.askServers("their free storage", nil)
@@ -231,22 +233,22 @@ func (i *importer) checkServers() error {
 	if err := i.checkClients(found, streams); err != nil {
 		return err
 	}
-	if i.again { // some streams already use their room; the server rejects one that does not fit
+	if i.resumed { // some streams already use their room; the server rejects one that does not fit
 		return nil
 	}
-	return cmp.Or(place(streams, free, i.note.Before == nil), checkFit(streams, space.CapacitiesOf(found)))
+	return cmp.Or(place(streams, free, i.progress.Before == nil), checkFit(streams, space.CapacitiesOf(found)))
 }
 
 // checkPushes fails if the servers could not get the accounts.
 func (i *importer) checkPushes() error {
-	if i.Dir == nil {
+	if i.space.Dir == nil {
 		return nil
 	}
-	if err := cmp.Or(i.Dir.SignerReady(), i.Bundle.SignersReady()); err != nil || !i.Servers.External() {
+	if err := cmp.Or(i.space.Dir.SignerReady(), i.Bundle.SignersReady()); err != nil || !i.space.Servers.External() {
 		return err
 	}
-	v := &i.Servers
-	if _, err := v.JWTsOf(i.Dir.SystemAccount()); err != nil {
+	v := &i.space.Servers
+	if _, err := v.JWTsOf(i.space.Dir.SystemAccount()); err != nil {
 		return err
 	}
 	if v.Home.TakesNoPush() {
@@ -259,7 +261,7 @@ func (i *importer) checkPushes() error {
 			return exit.Refused(fmt.Errorf("account %s has %d bytes, but the servers take only %d", claims[id].Name, size, v.MaxPayload()),
 				"raise max_payload")
 		}
-		if err := v.Home.CheckTrusts(claims[id].Subject, i.Dir.SignerKey()); err != nil {
+		if err := v.Home.CheckTrusts(claims[id].Subject, i.space.Dir.SignerKey()); err != nil {
 			return v.WithRemedy(err)
 		}
 	}
@@ -322,7 +324,7 @@ func (i *importer) plan() *provision.Plan {
 	var actions []provision.Action
 	for _, a := range i.backup.Manifest.Accounts {
 		action := provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Create}
-		if i.note.Before != nil {
+		if i.progress.Before != nil {
 			action.Action = provision.Update
 		}
 		actions = append(actions, action)
@@ -330,12 +332,12 @@ func (i *importer) plan() *provision.Plan {
 	for _, account := range sorted.Keys(i.Streams) {
 		for n, stream := range i.Streams[account] {
 			actions = append(actions, streamAction(account, stream))
-			if slices.Contains(i.note.Done, streamPart(account, n)) {
+			if slices.Contains(i.progress.Done, streamPart(account, n)) {
 				actions[len(actions)-1].Action = provision.None
 			}
 		}
 	}
-	return space.NewPlan(i.Name, actions...)
+	return space.NewPlan(i.space.Name, actions...)
 }
 
 func streamAction(account string, s snapshot.Stream) provision.Action {

@@ -16,35 +16,35 @@ func (i *importer) refill() error {
 	if err != nil || len(lost) == 0 {
 		return err
 	}
-	if err := Block(i.Space); err != nil {
+	if err := Block(i.space); err != nil {
 		return err
 	}
 	if lost, err = i.lostParts(); err != nil { // a client may have made one meanwhile
 		return err
 	}
-	fmt.Fprintf(i.Env.Notes, "cotalctl: warning: the servers have lost %s since the last run; what clients have added there is not restored\n",
+	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: the servers have lost %s since the last run; what clients have added there is not restored\n",
 		textfmt.Count(len(lost), "stream"))
-	i.note.Done = nil
+	i.progress.Done = nil
 	for _, account := range sorted.Keys(i.Streams) {
 		for n := range i.Streams[account] {
 			if part := streamPart(account, n); !slices.Contains(lost, part) {
-				i.note.Done = append(i.note.Done, part)
+				i.progress.Done = append(i.progress.Done, part)
 			}
 		}
 	}
-	if err := i.reach(keydir.RestoreProven); err != nil {
+	if err := i.saveProgress(keydir.RestoreProven); err != nil {
 		return err
 	}
-	if err := deleteStreams(i.Space, true, func(account, name string) bool { return slices.Contains(lost, i.partOf(account, name)) }); err != nil {
+	if err := deleteStreams(i.space, true, func(account, name string) bool { return slices.Contains(lost, i.partOf(account, name)) }); err != nil {
 		return err
 	}
-	return i.WhileUnlocked(i.fill)
+	return i.space.WhileUnlocked(i.fill)
 }
 
 // lostParts returns those whose stream must be restored again.
 func (i *importer) lostParts() (lost []string, err error) {
-	err = eachAccount(i.Space, snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
-		names, err := c.Names(i.Env.Context)
+	err = eachAccount(i.space, snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+		names, err := c.Names(i.space.Env.Context)
 		for n := 0; err == nil && n < len(i.Streams[a.Name]); n++ {
 			want := i.Streams[a.Name][n]
 			gone := !slices.Contains(names, want.Name)
@@ -62,8 +62,8 @@ func (i *importer) lostParts() (lost []string, err error) {
 
 // isLost judges a stream that the servers list. One that may hold a client's message is never lost, since refill would delete it.
 func (i *importer) isLost(c *snapshot.Client, want snapshot.Stream, part string) (bool, error) {
-	unfinished := !slices.Contains(i.note.Done, part) // by a killed refill
-	got, err := c.Info(i.Env.Context, want.Name)
+	unfinished := !slices.Contains(i.progress.Done, part) // by a killed refill
+	got, err := c.Info(i.space.Env.Context, want.Name)
 	last := want.Kept().State.LastSeq
 	switch {
 	case unfinished && snapshot.Gone(err):
@@ -74,9 +74,9 @@ func (i *importer) isLost(c *snapshot.Client, want snapshot.Stream, part string)
 		return got.State.LastSeq <= last, nil
 	case got.State.LastSeq >= last:
 		return false, nil
-	case got.State.Messages == 0 || i.note.Stage < keydir.RestoreOpening:
+	case got.State.Messages == 0 || i.progress.Stage < keydir.RestoreOpening:
 		return true, nil
 	}
-	fmt.Fprintf(i.Env.Notes, "cotalctl: warning: stream %s lacks the restored messages, and stays so because clients have stored others in it\n", want.Name)
+	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: stream %s lacks the restored messages, and stays so because clients have stored others in it\n", want.Name)
 	return false, nil
 }

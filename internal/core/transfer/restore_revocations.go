@@ -16,9 +16,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// noteLockouts prints the steps that are left to the operator, because the plane cannot repeat an operation as it was.
-func (i *importer) noteLockouts() error {
-	all, err := keydir.KVRevocations(i.Request.Dir, i.Name)
+// notePlaneSteps prints the steps that are left to the operator, because the plane cannot repeat an operation as it was.
+func (i *importer) notePlaneSteps() error {
+	all, err := keydir.KVRevocations(i.space.Request.Dir, i.space.Name)
 	var steps []string
 	for _, l := range keydir.KVRevocationsSince(all, keydir.ByPlane, i.backup.Manifest.Began) {
 		if l.Step != "" {
@@ -26,15 +26,15 @@ func (i *importer) noteLockouts() error {
 		}
 	}
 	for _, step := range sorted.Set(steps) {
-		fmt.Fprintf(i.Env.Notes, "cotalctl: warning: %s\n", textfmt.Printable(step))
+		fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: %s\n", textfmt.Printable(step))
 	}
 	return err
 }
 
-// repeatLockouts revokes the logins again that were revoked after the backup. A plane does the rest of its operations at its next start.
-func (i *importer) repeatLockouts() error {
+// repeatRevocations revokes the logins again that were revoked after the backup. A plane does the rest of its operations at its next start.
+func (i *importer) repeatRevocations() error {
 	began := i.backup.Manifest.Began
-	all, err := keydir.KVRevocations(i.Dir.Path(), i.Name)
+	all, err := keydir.KVRevocations(i.space.Dir.Path(), i.space.Name)
 	if err != nil {
 		return err
 	}
@@ -48,16 +48,16 @@ func (i *importer) repeatLockouts() error {
 	if n == 0 {
 		return nil
 	}
-	fmt.Fprintf(i.Env.Notes, "cotalctl: note: the plane repeats %s from after the backup when it starts\n", textfmt.Count(n, "revocation"))
-	return keydir.AddKVRevocation(i.Dir.Path(), i.Name, keydir.KVRevocation{At: began, Kind: keydir.Restored})
+	fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: the plane repeats %s from after the backup when it starts\n", textfmt.Count(n, "revocation"))
+	return keydir.AddKVRevocation(i.space.Dir.Path(), i.space.Name, keydir.KVRevocation{At: began, Kind: keydir.Restored})
 }
 
 func (i *importer) revokeEntries(account string, entries []keydir.KVRevocation) error {
-	a, err := i.Dir.Account(i.Name, account)
+	a, err := i.space.Dir.Account(i.space.Name, account)
 	if err != nil {
 		return err
 	}
-	c, err := streamsOf(i.Space, a, snapshot.Editing(), nil)
+	c, err := streamsOf(i.space, a, snapshot.Editing(), nil)
 	if err != nil {
 		return err
 	}
@@ -66,12 +66,12 @@ func (i *importer) revokeEntries(account string, entries []keydir.KVRevocation) 
 		if !slices.ContainsFunc(i.Streams[a.Name], func(s snapshot.Stream) bool { return s.Name == "KV_"+l.Bucket }) {
 			continue
 		}
-		changed, err := c.SetField(i.Env.Context, l.Bucket, l.Key, "state", cmp.Or(l.State, "revoked"), !l.Ledgered)
+		changed, err := c.SetField(i.space.Env.Context, l.Bucket, l.Key, "state", cmp.Or(l.State, "revoked"), !l.Ledgered)
 		if err != nil {
 			return fmt.Errorf("revoke the entry %s of %s again: %w", l.Key, l.Bucket, err)
 		}
 		if changed && !l.Ledgered {
-			fmt.Fprintf(i.Env.Notes, "cotalctl: note: the entry %s of %s is revoked again, as it was after the backup\n", l.Key, l.Bucket)
+			fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: the entry %s of %s is revoked again, as it was after the backup\n", l.Key, l.Bucket)
 		}
 	}
 	return nil
@@ -80,32 +80,32 @@ func (i *importer) revokeEntries(account string, entries []keydir.KVRevocation) 
 // settleCredentials ends all credentials if the request says so, and otherwise records the gap since the backup. The directory that has
 // made the backup has no gap, unless the space has a plane: the plane's ledger is in the restored streams.
 func (i *importer) settleCredentials() error {
-	if !i.note.EndCredentials {
-		if i.note.Keep && !i.note.Partial && !i.Info.Plane {
+	if !i.progress.EndCredentials {
+		if i.progress.Keep && !i.progress.Partial && !i.space.Info.Plane {
 			return nil
 		}
-		return i.BeginUnrecordedPeriod(i.backup.Manifest.Began)
+		return i.space.BeginUnrecordedPeriod(i.backup.Manifest.Began)
 	}
-	now := i.Env.Now()
-	specs := slice.Map(i.Topology.Accounts, func(name string) keydir.AccountSpec {
-		return keydir.AccountSpec{Space: i.Name, Account: keydir.AccountID(i.Topology.Accounts, name), Now: now, Keep: true,
+	now := i.space.Env.Now()
+	specs := slice.Map(i.space.Topology.Accounts, func(name string) keydir.AccountSpec {
+		return keydir.AccountSpec{Space: i.space.Name, Account: keydir.AccountID(i.space.Topology.Accounts, name), Now: now, Keep: true,
 			Claims: func(c *jwt.AccountClaims) { c.RevokeAt(jwt.All, now) }}
 	})
-	if err := (&space.AccountUpdate{Space: i.Space}).Ensure(specs...); err != nil {
+	if err := (&space.AccountUpdate{Space: i.space}).Ensure(specs...); err != nil {
 		return err
 	}
-	issued, err := i.Dir.Issued(i.Name, now)
+	issued, err := i.space.Dir.Issued(i.space.Name, now)
 	if err != nil {
 		return err
 	}
 	for _, name := range minted.HolderNames(issued) {
-		fmt.Fprintf(i.Env.Notes, "cotalctl: note: %s needs a new credential\n", name)
+		fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: %s needs a new credential\n", name)
 	}
-	if len(i.Contract.Users) > 0 {
-		fmt.Fprintln(i.Env.Notes, "cotalctl: note: a listed user gets one from cotalctl apply --renew NAME, and all of a profile with --renew PROFILE --force")
+	if len(i.space.Contract.Users) > 0 {
+		fmt.Fprintln(i.space.Env.Notes, "cotalctl: note: a listed user gets one from cotalctl apply --renew NAME, and all of a profile with --renew PROFILE --force")
 	}
-	if i.Info.Callout && !i.Info.Plane {
-		fmt.Fprintln(i.Env.Notes, "cotalctl: note: the callout admits nobody until you run cotalctl callout provision, and restart it")
+	if i.space.Info.Callout && !i.space.Info.Plane {
+		fmt.Fprintln(i.space.Env.Notes, "cotalctl: note: the callout admits nobody until you run cotalctl callout provision, and restart it")
 	}
-	return i.EndUnrecordedPeriod(true)
+	return i.space.EndUnrecordedPeriod(true)
 }

@@ -32,10 +32,10 @@ func refuseMessages(stream string, count uint64) error {
 
 // checkEmpty asks each account itself.
 func (i *importer) checkEmpty() error {
-	return eachAccount(i.Space, snapshot.Reading(), nil, func(_ *keydir.Account, c *snapshot.Client) error {
-		names, err := c.Names(i.Env.Context)
+	return eachAccount(i.space, snapshot.Reading(), nil, func(_ *keydir.Account, c *snapshot.Client) error {
+		names, err := c.Names(i.space.Env.Context)
 		for _, name := range names {
-			stream, err := c.Info(i.Env.Context, name)
+			stream, err := c.Info(i.space.Env.Context, name)
 			if err != nil {
 				return err
 			}
@@ -74,25 +74,27 @@ func (i *importer) checkUnused() error {
 	})
 	if doubtful && (outlived || len(streams) > 0) {
 		return exit.Refused(fmt.Errorf("%s may be a copy, and the servers that it remembers do not seem to have lost space %s, which would be shut there",
-			show.Path(i.Request.Dir), i.Name), "for a drill, name other servers with --server; to restore there, add --server "+show.Arg(connect.Redacted(i.Request.Server)))
+			show.Path(i.space.Request.Dir), i.space.Name), "for a drill, name other servers with --server; to restore there, add --server "+show.Arg(connect.Redacted(i.space.Request.Server)))
 	}
 	return nil
 }
 
 // isCopy reports whether the directory has the space, but may not be the one that has made the backup.
-func (i *importer) isCopy() bool { return i.note.Before != nil && (i.note.Partial || !i.note.Keep) }
+func (i *importer) isCopy() bool {
+	return i.progress.Before != nil && (i.progress.Partial || !i.progress.Keep)
+}
 
 // isLockedOut reports whether a server lacks a signing key of the directory. With an empty disk it starts on the accounts of its
 // configuration, which may be from before a rotation.
 func (i *importer) isLockedOut() (bool, error) {
-	own, err := i.Writer().InOrder()
+	own, err := i.space.Writer().InOrder()
 	for _, a := range own {
-		held, err := i.Servers.JWTsOf(a.Public)
+		held, err := i.space.Servers.JWTsOf(a.Public)
 		if err != nil {
 			return false, err
 		}
 		if slices.ContainsFunc(held, func(token string) bool { return !keydir.SignedBy(token, a.Signing) }) {
-			return i.Servers.External(), nil
+			return i.space.Servers.External(), nil
 		}
 	}
 	return false, err
@@ -104,13 +106,13 @@ func (i *importer) gatherAccounts() (*doctor.Snapshot, error) {
 	for _, c := range sorted.Values(i.claims()) {
 		accounts = append(accounts, doctor.Account{Name: c.Name, Key: c.Subject})
 	}
-	return i.askServers("the streams of space "+i.Name, accounts)
+	return i.askServers("the streams of space "+i.space.Name, accounts)
 }
 
 func (i *importer) askServers(about string, accounts []doctor.Account) (found *doctor.Snapshot, err error) {
-	options := doctor.Options{Timeout: i.Request.Timeout, Now: i.Env.Now, Servers: max(1, len(ServerNames(i.Space))), Accounts: accounts}
-	err = i.Servers.AsDoctor(func(nc *nats.Conn) (err error) {
-		found, err = space.Gather(i.Env.Context, nc, options)
+	options := doctor.Options{Timeout: i.space.Request.Timeout, Now: i.space.Env.Now, Servers: max(1, len(ServerNames(i.space))), Accounts: accounts}
+	err = i.space.Servers.AsDoctor(func(nc *nats.Conn) (err error) {
+		found, err = space.Gather(i.space.Env.Context, nc, options)
 		return err
 	})
 	if err != nil {
@@ -130,15 +132,15 @@ func streamsIn(found *doctor.Snapshot) (all []doctor.Stream) {
 
 // checkOthers refuses to shut the space on servers that a copy of the directory only remembers. In a drill, those are production.
 func (i *importer) checkOthers() error {
-	links := i.Servers.Set.Links()
+	links := i.space.Servers.Set.Links()
 	if !i.isCopy() || len(links) < 2 {
 		return nil
 	}
-	named := slice.Map(strings.Split(i.Request.Server, ","), servermemory.Address)
+	named := slice.Map(strings.Split(i.space.Request.Server, ","), servermemory.Address)
 	for _, l := range links[1:] {
 		if address := servermemory.Address(l.URL); !slices.Contains(named, address) {
-			return exit.Refused(fmt.Errorf("%s remembers the server at %s, which runs, and would shut space %s too", show.Path(i.Request.Dir), address, i.Name),
-				"to leave it alone, as in a drill, run cotalctl broker forget "+address+" --dir "+show.Arg(i.Request.Dir)+"; if it is a leaf node, add it to --server")
+			return exit.Refused(fmt.Errorf("%s remembers the server at %s, which runs, and would shut space %s too", show.Path(i.space.Request.Dir), address, i.space.Name),
+				"to leave it alone, as in a drill, run cotalctl broker forget "+address+" --dir "+show.Arg(i.space.Request.Dir)+"; if it is a leaf node, add it to --server")
 		}
 	}
 	return nil

@@ -154,8 +154,8 @@ func streamsOf(s *space.Space, a *keydir.Account, subjects []string, streams []s
 	client := &snapshot.Client{Timeout: retry.Limit(s.Env.Context, s.Request.Timeout)}
 	var key nkeys.KeyPair
 	if slices.ContainsFunc(held, keydir.BlocksConnections) {
-		client.Prefix = passagePrefix
-		key, err = visit(s, a, held, streams, subjects, time.Unix(c.Expires, 0))
+		client.Prefix = importPrefix
+		key, err = pushRestoreAccount(s, a, held, streams, subjects, time.Unix(c.Expires, 0))
 	} else {
 		c.IssuerAccount, now = a.Public, time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0)
 		key, _, err = s.Dir.SigningKey(s.Name, a.Account)
@@ -179,17 +179,17 @@ func streamsOf(s *space.Space, a *keydir.Account, subjects []string, streams []s
 	return client, err
 }
 
-// visit pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
+// pushRestoreAccount pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
 // If subjects has [snapshot.Chunks], a gets room for the streams. If it has [snapshot.Entries], a also exports its key-value subjects.
-func visit(s *space.Space, a *keydir.Account, held []string, streams []snapshot.Stream, subjects []string, until time.Time) (nkeys.KeyPair, error) {
-	p := passage
+func pushRestoreAccount(s *space.Space, a *keydir.Account, held []string, streams []snapshot.Stream, subjects []string, until time.Time) (nkeys.KeyPair, error) {
+	p := exportImport
 	if slices.Contains(subjects, snapshot.Entries) {
 		p.Services = append(slices.Clip(p.Services), snapshot.Entries)
 		if err := pushBlocked(s, a.JWT, held, p, nil); err != nil {
 			return nil, err
 		}
 	}
-	key, err := s.Writer().PushRestoreAccount(s.Env.Context, a, p, passagePrefix, until, s.Env.Rand)
+	key, err := s.Writer().PushRestoreAccount(s.Env.Context, a, p, importPrefix, until, s.Env.Rand)
 	if err != nil || !slices.Contains(subjects, snapshot.Chunks) {
 		return key, s.Servers.WithRemedy(err)
 	}

@@ -75,7 +75,7 @@ func (m *Move) giveUp() error {
 	if ours, err := m.arriving(); !ours {
 		return err
 	}
-	return transfer.GiveUpImport(m.env, m.To)
+	return transfer.UndoImport(m.env, m.To)
 }
 
 func (m *Move) release() error {
