@@ -82,7 +82,7 @@ func (s *Space) bound(o Options) {
 	request.Shares = new(!o.NoShares)
 	prepared := Must(space.Open(s.env, request, space.ToProvision))(s.t)
 	defer prepared.Close()
-	OK(s.t, Must(prepared.Provision())(s.t).Apply())
+	OK(s.t, Must(space.Provision(prepared))(s.t).Apply())
 }
 
 func (s *Space) startPlane(options ...nats.Option) {

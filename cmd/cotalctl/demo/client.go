@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -62,7 +63,7 @@ type participant struct {
 
 // enroll mints a principal's credential and provisions its durables. Minting comes first, because the id may be the new user key.
 func (d *demo) enroll(p principal) error {
-	cred, err := d.work.Issue("agent", d.version.input(p))
+	cred, err := space.Issue(d.work, "agent", d.version.input(p))
 	if err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func (d *demo) enroll(p principal) error {
 	if p.login, err = connect.User(cred); err != nil {
 		return err
 	}
-	change, err := d.work.ProvisionInput(record.Principal, d.version.input(p))
+	change, err := space.ProvisionInput(d.work, record.Principal, d.version.input(p))
 	if err != nil {
 		return err
 	}

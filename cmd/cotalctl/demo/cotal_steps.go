@@ -224,7 +224,7 @@ func (d *demo) provision() error {
 			return fmt.Errorf("principal %s: %w", p.actor, err)
 		}
 	}
-	again, err := d.work.Provision()
+	again, err := space.Provision(d.work)
 	if err != nil {
 		return err
 	}

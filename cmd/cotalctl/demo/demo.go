@@ -171,7 +171,7 @@ func (d *demo) provisionSpace(req space.Request) (*space.Change, error) {
 		return nil, err
 	}
 	defer s.Close()
-	change, err := s.Provision()
+	change, err := space.Provision(s)
 	if err != nil {
 		return nil, err
 	}

@@ -40,6 +40,6 @@ func (c *cutoverDeleteCmd) run(a *app.App) error {
 		return err
 	}
 	defer s.Close()
-	change, err := s.DeleteOld(cut.Cutover)
+	change, err := space.DeleteOld(s, cut.Cutover)
 	return c.CarryOut(a, change, err)
 }

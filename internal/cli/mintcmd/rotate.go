@@ -88,7 +88,7 @@ func (c *RotateSigningKeyCmd) run(a *app.App) error {
 		return err
 	}
 	defer s.Close()
-	if rotate.ProfilesSign(s) {
+	if s.ManagedByApply() {
 		fmt.Fprintln(a.Stderr, "cotalctl: warning: in a policy, the keys of the profiles sign most users, and this command replaces none of those; "+
 			"see cotalctl explain rotation#replace-the-signing-key-of-a-profile")
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
 type DeprovisionCmd struct {
@@ -63,12 +64,12 @@ func (c *HolderFlags) deprovision(a *app.App, lifecycle string) error {
 		return err
 	}
 	defer s.Close()
-	change, err := s.RemoveHolder(lifecycle, c.Given(a))
+	change, err := space.RemoveHolder(s, lifecycle, c.Given(a))
 	if err = c.Finish(a, change, err); err != nil || c.Plan || lifecycle != record.Principal {
 		return err
 	}
 	note := "credentials minted for it stay valid until they expire"
-	if s.KeepsRecords(lifecycle) {
+	if space.KeepsRecords(s.Loaded, lifecycle) {
 		note += ", and its identity cannot be provisioned again"
 	}
 	fmt.Fprintln(a.Stderr, "cotalctl: note: "+note)
@@ -96,6 +97,6 @@ func (c *deprovisionScopedCmd) run(a *app.App) error {
 		return err
 	}
 	defer s.Close()
-	change, err := s.DeprovisionScoped(c.Name)
+	change, err := space.DeprovisionScoped(s, c.Name)
 	return c.CarryOut(a, change, err)
 }

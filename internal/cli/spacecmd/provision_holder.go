@@ -61,7 +61,7 @@ func (c *HolderFlags) provision(a *app.App, lifecycle string, f flags.FitFlags) 
 		return err
 	}
 	defer s.Close()
-	change, err := s.ProvisionHolder(lifecycle, c.Given(a))
+	change, err := space.ProvisionHolder(s, lifecycle, c.Given(a))
 	if err := c.Finish(a, change, err); err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func (c *provisionScopedCmd) run(a *app.App) error {
 		return err
 	}
 	defer s.Close()
-	change, err := s.ProvisionScoped(space.ScopedRequest{Name: c.Name, Profile: c.Profile, Account: c.Account, Params: c.Given(a)})
+	change, err := space.ProvisionScoped(s, space.ScopedRequest{Name: c.Name, Profile: c.Profile, Account: c.Account, Params: c.Given(a)})
 	if err := c.CarryOut(a, change, err); err != nil || c.Plan {
 		return err
 	}

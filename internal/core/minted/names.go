@@ -7,9 +7,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -66,4 +68,26 @@ func Describe(i keydir.Issued) string {
 		until = "until " + time.Unix(i.Expires, 0).UTC().Format(time.RFC3339) + ","
 	}
 	return strings.Join(append(append([]string{i.Profile}, tags...), "of user", i.User+",", until), " ")
+}
+
+// Logins describes credentials for the change log.
+func Logins(s record.Loaded, records []keydir.Issued) []apply.Login {
+	listed := listedUsers(s)
+	return slice.Map(records, func(i keydir.Issued) apply.Login {
+		login := NamedLogin(s.Contract, i)
+		login.Listed = listed[i.Name] != nil && ID(listed[i.Name].Newest()) == ID(i)
+		return login
+	})
+}
+
+// RevokedListedUsers names the users whom the policy lists, but who were revoked by hand.
+func RevokedListedUsers(s record.Loaded) []string {
+	listed := listedUsers(s)
+	return slice.Filter(sorted.Keys(listed), func(name string) bool { return listed[name].Revoked })
+}
+
+// listedUsers returns nil if users.json cannot be read, because the log must not fail a change.
+func listedUsers(s record.Loaded) map[string]*keydir.Member {
+	listed, _ := s.Dir.Roster(s.Name)
+	return cmp.Or(listed, &keydir.Roster{}).Users
 }

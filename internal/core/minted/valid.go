@@ -79,3 +79,10 @@ func StillValid(d *keydir.Dir, space string, records []keydir.Issued) ([]keydir.
 func RevokedBy(sets []keydir.RevocationSet, i keydir.Issued) bool {
 	return slices.ContainsFunc(sets, func(set keydir.RevocationSet) bool { return set.Revokes(i) })
 }
+
+// Valid returns the space's credentials that work, as far as the records can be read.
+func Valid(s record.Loaded, now time.Time) []keydir.Issued {
+	records, _ := s.Dir.Issued(s.Name, now)
+	records, _ = StillValid(s.Dir, s.Name, records)
+	return records
+}

@@ -52,15 +52,12 @@ func OpenBatch(b *space.Batch, dir, space string) (*Batch, error) {
 func (g *Batch) Contract() *contract.Contract { return g.opened.contract }
 
 func (m *run) accountsByKey() (map[string]*keydir.Account, error) {
-	out := map[string]*keydir.Account{}
-	for _, name := range m.topology.Accounts {
-		acc, err := m.dir.Account(m.record.Space, keydir.AccountID(m.topology.Accounts, name))
-		if err != nil {
-			return nil, err
-		}
-		out[acc.Public] = acc
+	byName, err := m.loaded().AccountsByName()
+	byKey := map[string]*keydir.Account{}
+	for _, acc := range byName {
+		byKey[acc.Public] = acc
 	}
-	return out, nil
+	return byKey, err
 }
 
 // RevokedError reports a file with a revoked credential. A batch does not replace the file, because that would admit its user again.

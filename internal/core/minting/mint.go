@@ -86,14 +86,12 @@ type run struct {
 	version      string // of the contract, if the space stores it
 	policyDigest string // of the applied policy, from before it was loaded; "" for any other contract
 
-	key       string          // taken from KeyFile or User
-	seed      []byte          // the seed of key, if known
-	earlier   *jwt.UserClaims // the JWT in KeyFile; nil for a seed file
-	briefSeed []byte          // the user's seed for a BriefMinter, which records nothing
-	resumed   bool            // key was generated for Out by a run that was killed
-	replaces  bool            // a batch renews the credential in Out
-	fetched   bool            // see [keydir.Issued]
-	later     bool            // leave the recording to [Mints.Commit]
+	userKey
+	briefSeed []byte // the user's seed for a BriefMinter, which records nothing
+	resumed   bool   // key was generated for Out by a run that was killed
+	replaces  bool   // a batch renews the credential in Out
+	fetched   bool   // see [keydir.Issued]
+	later     bool   // leave the recording to [Mints.Commit]
 }
 
 // Mint compiles, signs and records a credential. The caller writes the file. The steps are [minting.mint], which validates the request,
@@ -145,7 +143,10 @@ func (m run) mint(r Request) (_ *Minted, err error) {
 		m.profile = &p
 	}
 	if r.KeyFile != "" || r.User != "" {
-		if err := m.readKey(); err != nil {
+		if m.userKey, err = readUserKey(r); err != nil {
+			return nil, err
+		}
+		if err := m.checkUserKey(); err != nil {
 			return nil, err
 		}
 	}

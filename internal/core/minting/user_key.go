@@ -14,20 +14,32 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// readKey reads an existing user's key. It refuses a revoked key, because a newer JWT would admit that user again.
-func (m *run) readKey() (err error) {
-	m.key, m.earlier = m.User, m.Earlier
-	if m.KeyFile != "" {
-		if m.seed, m.key, err = credential.ReadUserKey(m.KeyFile); err != nil {
-			return err
-		}
-		m.earlier = credential.ClaimsIn(m.KeyFile)
+// userKey is the key of a user who exists before the mint. The zero value stands for a new user.
+type userKey struct {
+	key     string          // the public key
+	seed    []byte          // nil if the user keeps the seed
+	earlier *jwt.UserClaims // of the user's previous credential; nil if that is unknown
+}
+
+// readUserKey reads the key that a request names with KeyFile or User.
+func readUserKey(r Request) (u userKey, err error) {
+	if r.KeyFile == "" {
+		return userKey{key: r.User, earlier: r.Earlier}, nil
 	}
-	if m.User != "" && m.key != m.User {
-		return exit.Refused(fmt.Errorf("%s contains the key of %s, not of %s", show.Path(m.KeyFile), m.key, m.User), "name that user's key file")
+	if u.seed, u.key, err = credential.ReadUserKey(r.KeyFile); err != nil {
+		return u, err
 	}
+	if r.User != "" && u.key != r.User {
+		return u, exit.Refused(fmt.Errorf("%s contains the key of %s, not of %s", show.Path(r.KeyFile), u.key, r.User), "name that user's key file")
+	}
+	u.earlier = credential.ClaimsIn(r.KeyFile)
+	return u, nil
+}
+
+// checkUserKey refuses a revoked key, because a newer JWT would admit that user again.
+func (m *run) checkUserKey() error {
 	for _, name := range m.topology.Accounts {
-		acc, err := m.dir.Account(m.record.Space, keydir.AccountID(m.topology.Accounts, name))
+		acc, err := m.loaded().Account(name)
 		if err != nil {
 			return err
 		}

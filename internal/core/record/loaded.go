@@ -133,3 +133,35 @@ func (s Loaded) ForProvision() *provision.Space {
 	}
 	return sp
 }
+
+// AccountsByName reads all accounts of the topology.
+func (s Loaded) AccountsByName() (map[string]*keydir.Account, error) {
+	all := map[string]*keydir.Account{}
+	for _, name := range s.Topology.Accounts {
+		a, err := s.Account(name)
+		if err != nil {
+			return nil, err
+		}
+		all[name] = a
+	}
+	return all, nil
+}
+
+// AccountNames returns the names of the topology's accounts, by public key.
+func (s Loaded) AccountNames() (map[string]string, error) {
+	all, err := s.AccountsByName()
+	names := map[string]string{}
+	for name, a := range all {
+		names[a.Public] = name
+	}
+	return names, err
+}
+
+// CheckCalloutName refuses a contract that has an account with the name of the callout's account.
+func (s Loaded) CheckCalloutName() error {
+	if s.Info.Callout && slices.Contains(s.Topology.Accounts, keydir.CalloutAccount) {
+		return exit.Refused(fmt.Errorf("the callout of space %s needs the account name %s", s.Name, keydir.CalloutAccount),
+			"give the contract's account another name")
+	}
+	return nil
+}

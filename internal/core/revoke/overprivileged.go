@@ -44,7 +44,7 @@ func Overprivileged(s *space.Space) (*space.Change, error) {
 
 // lockedOut names the users of the overprivileged credentials who have no other one in the same account after the revocation.
 func lockedOut(s *space.Space, all []minted.Overprivileged, set keydir.RevocationSet) (names []string) {
-	remaining := slices.DeleteFunc(space.Logger{Space: s}.Valid(), set.Revokes)
+	remaining := slices.DeleteFunc(minted.Valid(s.Loaded, s.Env.Now()), set.Revokes)
 	holders := minted.HoldersOf(s.Contract, remaining)
 	for _, o := range all {
 		if !holders.Replaced(o.Issued) || holders.Anonymous(o.Issued) {

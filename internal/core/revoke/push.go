@@ -2,6 +2,7 @@ package revoke
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -10,75 +11,91 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/minted"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// changeOf plans a denial that no other command can alter meanwhile.
-func changeOf(s *space.Space, d keydir.RevocationSet) (*space.Change, error) {
-	plan, err := planOf(s, d)
+// changeOf plans a revocation set that no other command can alter before it is applied.
+func changeOf(s *space.Space, set keydir.RevocationSet) (*space.Change, error) {
+	plan, err := planOf(s, set)
 	if err != nil {
 		return nil, err
 	}
-	records := space.Logger{s}.Valid()
-	return s.BareChange(plan, func() error { return storeAndPush(s, func() (keydir.RevocationSet, error) { return d, nil }, &records) }), nil
+	fixed := resolved{set: set, records: minted.Valid(s.Loaded, s.Env.Now())}
+	return s.BareChange(plan, func() error { return storeAndPush(s, func() (resolved, error) { return fixed, nil }) }), nil
 }
 
-// planOf shows what a denial changes, and what else the servers lack.
-func planOf(s *space.Space, d keydir.RevocationSet) (*provision.Plan, error) {
-	u := &space.AccountUpdate{Space: s}
+// resolved is a revocation set with the records that it was derived from.
+type resolved struct {
+	set     keydir.RevocationSet
+	records []keydir.Issued // the log names the credentials among them that the set revokes
+}
+
+// planOf shows what a revocation set changes, and what else the servers lack.
+func planOf(s *space.Space, set keydir.RevocationSet) (*provision.Plan, error) {
+	var inspected []space.AccountState
 	for _, name := range s.Topology.Accounts {
-		a, held, err := s.AccountWithServerJWTs(name)
+		acc, err := inspect(s, name, set)
 		if err != nil {
 			return nil, err
 		}
-		acc := space.AccountState{Name: name, Spec: accounts.RevocationSpec(a, d, nil, s.Env.Now()), Change: keydir.None}
-		acc.Spec.MaxJWT = s.Servers.MaxPayload()
-		if s.Dir.CheckCurrent(a, held) == nil && !s.Servers.NoServer {
-			err = u.Inspect(&acc)
-		} else if _, err = s.Dir.PlanAccount(acc.Spec); err == nil { // it refuses the directory's own keys
-			acc.Diff = slice.Map(sorted.Keys(d.Users[a.Public]), func(user string) string { return "revocations: + " + user })
-			acc.Diff = append(acc.Diff, slice.Map(d.Signers[a.Public], func(key string) string { return "signing_keys: - " + key })...)
-			if len(acc.Diff) > 0 {
-				acc.Change = keydir.Update
-			}
-		}
-		if err != nil {
-			return nil, err
-		}
-		u.Accounts = append(u.Accounts, acc)
+		inspected = append(inspected, acc)
 	}
 	if !s.Servers.NoServer {
-		_ = u.InspectCallout() // the convergence reports it, after the revocation
+		callout, _ := space.InspectCallout(s, false) // the push reports the error, after the revocation
+		inspected = append(inspected, callout...)
 	}
 	system, err := s.EditSystem()
 	if err == nil {
-		err = s.PlanSystemPush(system, d.Users[s.Dir.SystemAccount()])
+		err = system.PlanPush(set.Users[s.Dir.SystemAccount()])
 	}
 	if err != nil {
 		return nil, err
 	}
-	return space.NewPlan(s.Name, append(u.AccountUpdates(), system.Actions...)...), nil
+	actions := space.NewAccountPlan(s, inspected...).Actions()
+	return space.NewPlan(s.Name, append(actions, system.Actions...)...), nil
 }
 
-// storeAndPush records a denial and brings it into force: first on the servers that have answered, then on the directory's other brokers, and last on
-// the servers that are slow. records are the space's credentials once denial has returned.
-func storeAndPush(s *space.Space, denial func() (keydir.RevocationSet, error), records *[]keydir.Issued) error {
+// inspect plans the change of one account. If the directory is superseded, or no server runs, the plan shows only the revocations.
+func inspect(s *space.Space, name string, set keydir.RevocationSet) (space.AccountState, error) {
+	a, serverJWTs, err := s.AccountWithServerJWTs(name)
+	if err != nil {
+		return space.AccountState{}, err
+	}
+	spec := space.Spec{AccountSpec: accounts.RevocationSpec(a, set, nil, s.Env.Now())}
+	spec.MaxJWT = s.Servers.MaxPayload()
+	if s.Dir.CheckCurrent(a, serverJWTs) == nil && !s.Servers.NoServer {
+		return space.InspectAccount(s, name, spec)
+	}
+	acc := space.AccountState{Name: name, Spec: spec, Change: keydir.None, Diff: slices.Concat(
+		slice.Map(sorted.Keys(set.Users[a.Public]), func(user string) string { return "revocations: + " + user }),
+		slice.Map(set.Signers[a.Public], func(key string) string { return "signing_keys: - " + key }))}
+	if len(acc.Diff) > 0 {
+		acc.Change = keydir.Update
+	}
+	_, err = s.Dir.PlanAccount(spec.AccountSpec) // it refuses to remove the directory's own keys
+	return acc, err
+}
+
+// storeAndPush calls resolve while the accounts are locked, and stores the revocation set. It then pushes the accounts: first to the
+// servers that have answered, then to the directory's other brokers, and last to the servers that are slow.
+func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 	var entry changelog.Entry
 	w := s.Writer()
 	err := w.Revoke(s.Env.Context, func() (keydir.RevocationSet, error) {
 		if err := s.ReadRecord(); err != nil { // a move may have begun
 			return keydir.RevocationSet{}, err
 		}
-		d, err := denial()
-		entry = logEntry(space.Logger{s}, d, *records)
-		if s.Request.Detached { // nothing but the denial is saved
+		r, err := resolve()
+		entry = logEntry(s, r.set, r.records)
+		if s.Request.Detached { // only the revocation set is saved, so it carries the entry
 			entry.Late = true
 			line, _ := entry.Line(s.Env.Now()) // it has only texts and numbers
-			d.Log = string(line)
+			r.set.Log = string(line)
 		}
-		return d, err
+		return r.set, err
 	})
 	if err != nil {
 		return err

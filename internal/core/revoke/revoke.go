@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -45,40 +44,73 @@ type Revocation struct {
 	target revokeTarget
 }
 
-// Users is Revoke for many users, with one push of each account. If stop is true, it skips all users after the first failure.
+// Users is [User] for many users, with one push of each account. If stop is true, it skips all users after the first failure.
 func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space.Change, error) {
-	names, err := s.ChosenAccounts(account)
+	chosen, err := s.ChosenAccounts(account)
 	if err != nil {
 		return nil, err
 	}
-	var t revokeTarget
-	var records []keydir.Issued
-	var roster *keydir.Roster
-	resolve := func() error {
-		now, err := s.Dir.Roster(s.Name)
-		if err != nil || reflect.DeepEqual(now, roster) {
-			return err
-		}
-		roster = now
-		if records, err = s.Dir.Issued(s.Name, s.Env.Now()); err != nil {
-			return err
-		}
-		r, err := newResolver(s, names, records, roster)
-		if err == nil {
-			t = r.resolveAll(all, stop)
-		}
-		return err
+	everywhere := account == ""
+	planned, err := newResolver(s, chosen)
+	if err != nil {
+		return nil, err
 	}
-	denial := func() (keydir.RevocationSet, error) {
-		if err := resolve(); err != nil { // apply may have given a name another key since the plan
-			return keydir.RevocationSet{}, err
-		}
-		return revocationsOf(s, t, records, names, account == "")
-	}
-	planned, err := denial()
-	if err != nil || len(t.users) == 0 {
+	union := planned.resolveAll(all, stop)
+	set, err := revocationsOf(s, union, planned.records, chosen, everywhere)
+	if err != nil || len(union.users) == 0 {
 		return nil, cmp.Or(err, all[0].Err)
 	}
+	noteIssuers(s, union)
+	if slices.ContainsFunc(all, func(r *Revocation) bool { return r.target.named }) {
+		warnOfRecords(s)
+	}
+	plan, err := planOf(s, set)
+	if err != nil {
+		return nil, err
+	}
+	elsewhere := usersElsewhere(s, planned.records)
+	for _, r := range all {
+		r.Needed = r.isIn(set)
+		if s.Request.PlanOnly && r.Err == nil { // otherwise the search must not delay the revocation
+			r.Err = elsewhere(r.User)
+		}
+	}
+	resolveAgain := func() (resolved, error) {
+		current, err := planned.refreshed() // apply may have given a name another key since the plan
+		if err != nil {
+			return resolved{}, err
+		}
+		users := union
+		if current != planned {
+			users = current.resolveAll(all, stop)
+		}
+		set, err := revocationsOf(s, users, current.records, chosen, everywhere)
+		return resolved{set, current.records}, err
+	}
+	return s.BareChange(plan, func() error {
+		if err := storeAndPush(s, resolveAgain); err != nil {
+			return err
+		}
+		keydir.WarnOfRevocations(s.Env.Notes, s.Dir, s.Name, s.Servers.MaxPayload())
+		for _, r := range all {
+			if r.Err == nil {
+				r.Err = cmp.Or(confirm(s, r, everywhere), elsewhere(r.User))
+			}
+		}
+		return nil
+	}), noteOthers(s, union, planned.records)
+}
+
+// isIn reports whether a revocation set revokes one of the user's keys.
+func (r *Revocation) isIn(set keydir.RevocationSet) bool {
+	return slices.ContainsFunc(sorted.Values(set.Users), func(revoked jwt.RevocationList) bool {
+		hasKey := slices.ContainsFunc(r.target.users, func(user string) bool { return revoked[user] > 0 })
+		return hasKey || len(revoked) > 0 && r.User == jwt.All
+	})
+}
+
+// noteIssuers says that the plane or the callout still admits the revoked users with their secrets or tokens.
+func noteIssuers(s *space.Space, t revokeTarget) {
 	if s.Info.Plane { // the plane rewrites its logins file at each start, so a rule there would not last
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the principal's secrets and login tokens stay valid; revoke them with cotalctl login revoke NAME")
 	} else if s.Info.Callout {
@@ -87,36 +119,6 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 			fmt.Fprintln(s.Env.Notes, "cotalctl: note: if the callout has a reader, logins that require an entry fail until cotalctl callout provision renews it")
 		}
 	}
-	if slices.ContainsFunc(all, func(r *Revocation) bool { return r.target.named }) {
-		warnOfRecords(s)
-	}
-	plan, err := planOf(s, planned)
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range all {
-		r.Needed = slices.ContainsFunc(sorted.Values(planned.Users), func(revoked jwt.RevocationList) bool {
-			return len(revoked) > 0 && r.User == jwt.All || slices.ContainsFunc(r.target.users, func(user string) bool { return revoked[user] > 0 })
-		})
-	}
-	elsewhere := usersElsewhere(s, records)
-	for _, r := range all {
-		if s.Request.PlanOnly && r.Err == nil { // otherwise the search must not delay the revocation
-			r.Err = elsewhere(r.User)
-		}
-	}
-	return s.BareChange(plan, func() error {
-		if err := storeAndPush(s, denial, &records); err != nil {
-			return err
-		}
-		keydir.WarnOfRevocations(s.Env.Notes, s.Dir, s.Name, s.Servers.MaxPayload())
-		for _, r := range all {
-			if r.Err == nil {
-				r.Err = cmp.Or(confirm(s, r, account == ""), elsewhere(r.User))
-			}
-		}
-		return nil
-	}), noteOthers(s, t, records)
 }
 
 // warnOfRecords prints the warnings for a revocation that searches the records. A plan also gets one for each condition that would make
@@ -140,7 +142,7 @@ func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	done := "the recorded credentials of " + r.User + " are revoked"
 	switch {
 	case r.User == jwt.All && everywhere && s.Servers.Result.Superseded == nil && !s.Writer().PushOnly:
-		return s.EndUnrecordedPeriod(false)
+		return space.EndUnrecordedPeriod(s, false)
 	case !r.target.named:
 		return nil
 	}
@@ -237,15 +239,18 @@ func SigningKey(s *space.Space, key, account string) (*space.Change, error) {
 // Credentials revokes credentials at once, and fails unless every server has the revocation.
 func Credentials(s *space.Space, records []keydir.Issued) error {
 	t := revokeTarget{users: minted.Keys(records), given: records}
-	set := func() (keydir.RevocationSet, error) { return revocationsOf(s, t, nil, s.Topology.Accounts, false) }
-	planned, err := set()
+	resolve := func() (resolved, error) {
+		set, err := revocationsOf(s, t, nil, s.Topology.Accounts, false)
+		return resolved{set, records}, err
+	}
+	planned, err := resolve()
 	if err == nil {
-		_, err = planOf(s, planned) // it refuses an account that would be too large
+		_, err = planOf(s, planned.set) // it refuses an account that would be too large
 	}
 	if err != nil {
 		return err
 	}
-	if err := storeAndPush(s, set, &records); err != nil {
+	if err := storeAndPush(s, resolve); err != nil {
 		return err
 	}
 	if err := s.MissedServers(); err != nil {

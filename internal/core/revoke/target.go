@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -44,18 +45,32 @@ type resolver struct {
 	accountOf map[string]string // the names of the space's accounts, by public key
 }
 
-func newResolver(s *space.Space, chosen []string, records []keydir.Issued, roster *keydir.Roster) (*resolver, error) {
-	r := &resolver{space: s, chosen: chosen, records: records, roster: roster, accountOf: map[string]string{}}
-	r.named = slice.Filter(append(roster.Records(), records...), func(i keydir.Issued) bool { return i.Name != "" || i.Alias != "" })
-	r.users = sync.OnceValue(func() *minted.Users { return minted.UsersOf(s.Contract, records) })
-	for _, name := range s.Topology.Accounts {
-		a, err := s.Account(name)
-		if err != nil {
-			return nil, err
-		}
-		r.accountOf[a.Public] = name
+func newResolver(s *space.Space, chosen []string) (*resolver, error) {
+	listed, err := s.Dir.Roster(s.Name)
+	if err != nil {
+		return nil, err
 	}
-	return r, nil
+	records, err := s.Dir.Issued(s.Name, s.Env.Now())
+	if err != nil {
+		return nil, err
+	}
+	accountOf, err := s.AccountNames()
+	if err != nil {
+		return nil, err
+	}
+	hasName := func(i keydir.Issued) bool { return i.Name != "" || i.Alias != "" }
+	return &resolver{space: s, chosen: chosen, records: records, roster: listed, accountOf: accountOf,
+		named: slice.Filter(append(listed.Records(), records...), hasName),
+		users: sync.OnceValue(func() *minted.Users { return minted.UsersOf(s.Contract, records) })}, nil
+}
+
+// refreshed returns a new resolver if the listed users have changed, and otherwise r.
+func (r *resolver) refreshed() (*resolver, error) {
+	listed, err := r.space.Dir.Roster(r.space.Name)
+	if err != nil || reflect.DeepEqual(listed, r.roster) {
+		return r, err
+	}
+	return newResolver(r.space, r.chosen)
 }
 
 // resolveAll sets the target or the error of each revocation, and returns the union of the targets. With stop, those after the first error

@@ -69,7 +69,7 @@ func credentialsOf(s *space.Space, acc *keydir.Account, connected bool) ([]keydi
 	}
 	var live []keydir.Issued
 	if connected {
-		if live, err = s.ConnectedUsers(acc); err != nil {
+		if live, err = space.ConnectedUsers(s, acc); err != nil {
 			return nil, err
 		}
 	}

@@ -59,7 +59,7 @@ func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change
 		return nil, nil, err
 	}
 	rotate := change.Apply
-	change.Apply = func() error { return space.Logger{s}.Around(change.Plan, rotate) }
+	change.Apply = func() error { return space.Logged(s, change.Plan, rotate) }
 	return change, s.ReleaseLock, nil
 }
 

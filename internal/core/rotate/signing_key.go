@@ -10,12 +10,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// rotation is one run of rotate signing-key.
-type rotation struct {
-	space.AccountUpdate
-	keys []*keyRotation
-}
-
 // keyRotation is the state of one account's signing key rotation.
 type keyRotation struct {
 	name     string // the account's name in the topology
@@ -47,19 +41,20 @@ func keyAction(s *space.Space, k *keyRotation) provision.Action {
 	return provision.Action{Kind: provision.KindKey, Name: s.AccountLabel(k.name) + " signing key", Account: k.name, Action: provision.None}
 }
 
-// refresh sets o.edit to the rotations in progress, and inspects the accounts again.
-func (o *rotation) refresh(dropOld bool) error {
-	o.Edit = space.AccountEdit{Rotations: map[string]*keydir.Rotation{}, DropOld: dropOld, Keep: true}
-	for _, k := range o.keys {
-		if k.rotation != nil && k.seed && (!dropOld || k.overlap || k.dropped) {
-			o.Edit.Rotations[k.name] = k.rotation
+// planRotations inspects the accounts for the rotations that are in progress. With dropOld, the accounts lose their old keys.
+func planRotations(s *space.Space, keys []*keyRotation, dropOld bool) (*space.AccountPlan, error) {
+	edit := space.AccountEdit{Rotations: map[string]*keydir.Rotation{}, DropOld: dropOld, Keep: true}
+	for _, k := range keys {
+		hasNewKey := k.overlap || k.dropped
+		if k.rotation != nil && k.seed && (hasNewKey || !dropOld) {
+			edit.Rotations[k.name] = k.rotation
 		}
 	}
-	return o.InspectAccounts()
+	return space.PlanAccounts(s, edit)
 }
 
-// newRotation reads the progress of the key rotation in one account, or in all if account is "", and inspects those accounts.
-func newRotation(s *space.Space, account string, dropOld bool) (*rotation, error) {
+// readRotations reads the progress of the key rotation in one account, or in all accounts for "". It fails if a server was not reached.
+func readRotations(s *space.Space, account string) ([]*keyRotation, error) {
 	if err := s.MissedServers(); err != nil {
 		return nil, err
 	}
@@ -67,27 +62,28 @@ func newRotation(s *space.Space, account string, dropOld bool) (*rotation, error
 	if err != nil {
 		return nil, err
 	}
-	o := &rotation{space.AccountUpdate{Space: s}, make([]*keyRotation, len(names))}
+	keys := make([]*keyRotation, len(names))
 	for i, name := range names {
-		if o.keys[i], err = readRotation(s, name); err != nil {
+		if keys[i], err = readRotation(s, name); err != nil {
 			return nil, err
 		}
 	}
-	return o, o.refresh(dropOld)
+	return keys, nil
 }
-
-// ProfilesSign reports whether the space is a policy's, where the account's key signs only full credentials.
-func ProfilesSign(s *space.Space) bool { return s.ManagedByApply() }
 
 // AddKey plans to add a new signing key next to the old one, in one account or in all for "".
 func AddKey(s *space.Space, account string) (*space.Change, error) {
-	o, err := newRotation(s, account, false)
+	keys, err := readRotations(s, account)
 	if err != nil {
 		return nil, err
 	}
-	actions := o.AccountUpdates()
+	accountPlan, err := planRotations(s, keys, false)
+	if err != nil {
+		return nil, err
+	}
+	actions := accountPlan.Actions()
 	var head []provision.Action
-	for _, k := range o.keys {
+	for _, k := range keys {
 		act := addition(s, k)
 		if act.Action == provision.Create && (k.rotation == nil || !k.seed) { // the key is not generated yet
 			agent, err := s.Agent()
@@ -107,7 +103,7 @@ func AddKey(s *space.Space, account string) (*space.Change, error) {
 		}
 		head = append(head, act)
 	}
-	return s.AccountChange(space.NewPlan(s.Name, append(head, actions...)...), o.applyNew), nil
+	return s.AccountChange(space.NewPlan(s.Name, append(head, actions...)...), func() error { return addKeys(s, keys, accountPlan.Edit) }), nil
 }
 
 // addition returns the plan action for adding a key.
@@ -131,25 +127,31 @@ func addition(s *space.Space, k *keyRotation) provision.Action {
 	return act
 }
 
-func (o *rotation) applyNew() error {
-	for _, k := range o.keys {
-		if k.dropped {
-			continue
+// addKeys stores the new keys, pushes the accounts, and tries each key on the servers.
+func addKeys(s *space.Space, planned []*keyRotation, edit space.AccountEdit) error {
+	specs := space.NewSpecBuilder(s.Env, s.Loaded, edit)
+	var keys []*keyRotation
+	for _, k := range planned {
+		begun := *k
+		if !k.dropped {
+			r, err := s.Dir.BeginRotation(specs.Spec(k.name).AccountSpec)
+			if err != nil {
+				return err
+			}
+			begun.rotation = r
+			begun.seed = true
 		}
-		r, err := o.Dir.BeginRotation(o.AccountSpec(k.name))
-		if err != nil {
-			return err
-		}
-		k.rotation, k.seed = r, true
+		keys = append(keys, &begun)
 	}
-	if err := o.refresh(false); err != nil {
+	accountPlan, err := planRotations(s, keys, false)
+	if err != nil {
 		return err
 	}
-	if err := o.SyncAccounts(); err != nil {
+	if err := accountPlan.Sync(); err != nil {
 		return err
 	}
-	for _, k := range o.keys {
-		if err := checkAdmits(o.Space, k, k.rotation.New); err != nil {
+	for _, k := range keys {
+		if err := checkAdmits(s, k, k.rotation.New); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/minted"
@@ -17,7 +18,11 @@ import (
 // RemoveOldKey plans to remove the old signing key of one account, or of all for "". Unless abandon is set, it refuses if a user has no
 // credential from the new key, or if a delivered file still depends on the old one.
 func RemoveOldKey(s *space.Space, account string, abandon bool, find func(space string) ([]Delivered, error)) (*space.Change, error) {
-	o, err := newRotation(s, account, true)
+	keys, err := readRotations(s, account)
+	if err != nil {
+		return nil, err
+	}
+	accountPlan, err := planRotations(s, keys, true)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +31,7 @@ func RemoveOldKey(s *space.Space, account string, abandon bool, find func(space 
 		return nil, err
 	}
 	var head []provision.Action
-	for _, k := range o.keys {
+	for _, k := range keys {
 		act, err := removal(s, k, abandon)
 		if err != nil {
 			return nil, err
@@ -36,7 +41,8 @@ func RemoveOldKey(s *space.Space, account string, abandon bool, find func(space 
 		}
 		head = append(head, act)
 	}
-	return s.AccountChange(space.NewPlan(s.Name, append(head, o.AccountUpdates()...)...), o.applyRemoval), nil
+	plan := space.NewPlan(s.Name, append(head, accountPlan.Actions()...)...)
+	return s.AccountChange(plan, func() error { return removeOldKeys(s, keys, accountPlan) }), nil
 }
 
 // removal returns the plan action for removing an old key.
@@ -139,8 +145,9 @@ func addDelivered(s *space.Space, k *keyRotation, act *provision.Action, abandon
 	act.Reason = fmt.Sprintf("%s is signed by the old key (%d in all): %s", show.Path(held[0].Path), len(held), remedy)
 }
 
-func (o *rotation) applyRemoval() error {
-	keys := slices.DeleteFunc(o.keys, func(k *keyRotation) bool { return k.rotation == nil })
+// removeOldKeys pushes the accounts without their old keys. It ends a rotation once the servers refuse the old key and admit the new key.
+func removeOldKeys(s *space.Space, all []*keyRotation, accountPlan *space.AccountPlan) error {
+	keys := slice.Filter(all, func(k *keyRotation) bool { return k.rotation != nil })
 	var old []*keyProbe
 	defer func() {
 		for _, p := range old {
@@ -149,27 +156,27 @@ func (o *rotation) applyRemoval() error {
 	}()
 	for _, k := range keys {
 		if k.overlap { // if a killed run dropped the old key, the servers may not know the new one yet
-			if err := checkAdmits(o.Space, k, k.rotation.New); err != nil {
+			if err := checkAdmits(s, k, k.rotation.New); err != nil {
 				return err
 			}
 		}
-		p, err := newProbe(o.Space, k, k.rotation.Old)
+		p, err := newProbe(s, k, k.rotation.Old)
 		if err != nil {
 			return err
 		}
 		old = append(old, p)
 	}
-	if err := o.SyncAccounts(); err != nil {
+	if err := accountPlan.Sync(); err != nil {
 		return err
 	}
 	for i, k := range keys {
 		if err := old[i].awaitDistrusted(); err != nil {
 			return err
 		}
-		if err := checkAdmits(o.Space, k, k.rotation.New); err != nil {
+		if err := checkAdmits(s, k, k.rotation.New); err != nil {
 			return err
 		}
-		if err := o.Dir.EndRotation(o.Name, keydir.AccountID(o.Topology.Accounts, k.name)); err != nil {
+		if err := s.Dir.EndRotation(s.Name, keydir.AccountID(s.Topology.Accounts, k.name)); err != nil {
 			return err
 		}
 	}

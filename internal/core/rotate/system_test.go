@@ -52,7 +52,7 @@ func provisionSpace(t *testing.T, env *space.Env, req space.Request) {
 	prepared, err := space.Open(env, req, space.ToProvision)
 	natstest.OK(t, err)
 	defer prepared.Close()
-	change, err := prepared.Provision()
+	change, err := space.Provision(prepared)
 	natstest.OK(t, err)
 	natstest.OK(t, change.Apply())
 }

@@ -58,18 +58,19 @@ func NeedsRehearsal(offer keydir.Offer, planOnly bool, server, dir string) bool 
 	return !offer.Empty() && !planOnly && server == "" && record.IsVacant(dir)
 }
 
-// rehearse plans a first provisioning, and returns what refuses it.
-func (s *Space) rehearse() error {
-	if !NeedsRehearsal(s.Env.offer, s.Request.PlanOnly, s.Request.Server, s.Request.Dir) || s.Env.batch != nil {
+// rehearse plans a first provisioning without making the directory, and returns what refuses the plan.
+func rehearse(env *Env, req Request) error {
+	if !NeedsRehearsal(env.offer, req.PlanOnly, req.Server, req.Dir) || env.batch != nil {
 		return nil
 	}
-	env, req := *s.Env, s.Request
-	env.Notes, req.PlanOnly = io.Discard, true
-	dry, err := Open(&env, req, ToProvision)
+	silent := *env
+	silent.Notes = io.Discard
+	req.PlanOnly = true
+	dry, err := Open(&silent, req, ToProvision)
 	if err != nil {
 		return err
 	}
 	defer dry.Close()
-	_, err = dry.Provision()
+	_, err = Provision(dry)
 	return err
 }

@@ -83,7 +83,7 @@ func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) err
 	return do(s)
 }
 
-// Holders opens a space without keeping the lock. Only [Space.ProvisionHolder] may be called on it. The caller closes it.
+// Holders opens a space without keeping the lock. Only [ProvisionHolder] may be called on it. The caller closes it.
 func (b *Batch) Holders(req Request) (*Space, error) {
 	b.editing.Lock()
 	defer b.editing.Unlock()

@@ -48,7 +48,7 @@ func capacityOf(broker *embedded.Server) []provision.Capacity {
 var StorageSetting = map[string]string{contract.LimitDisk: "max_file_store", contract.LimitMemory: "max_memory_store"}
 
 // StandaloneRooms returns the server's storage, by limit. It returns nil for a cluster.
-func (s *Space) StandaloneRooms() (rooms map[string]embedded.Room, err error) {
+func StandaloneRooms(s *Space) (rooms map[string]embedded.Room, err error) {
 	if s.Servers.Broker != nil {
 		disk, memory, err := s.Servers.Broker.Rooms()
 		return map[string]embedded.Room{contract.LimitDisk: disk, contract.LimitMemory: memory}, err

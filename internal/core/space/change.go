@@ -77,7 +77,7 @@ func NewPlan(space string, actions ...provision.Action) *provision.Plan {
 
 // NewChange returns a Change that is logged.
 func (s *Space) NewChange(plan *provision.Plan, apply func() error) *Change {
-	return s.BareChange(plan, func() error { return Logger{s}.Around(plan, apply) })
+	return s.BareChange(plan, func() error { return Logged(s, plan, apply) })
 }
 
 // BareChange returns a Change that also records the named servers after it is applied.
@@ -111,5 +111,5 @@ func (s *Space) change(plan *provision.Plan, err error) (*Change, error) {
 }
 
 func (s *Space) applyPlan(plan *provision.Plan) error {
-	return s.explainRoom(plan.Apply(s.Env.Context, s.Env.Applied))
+	return explainRoom(s.Loaded, plan.Apply(s.Env.Context, s.Env.Applied))
 }

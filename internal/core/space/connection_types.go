@@ -21,13 +21,16 @@ func LoginsOf(c *contract.Contract, t *contract.Topology, account string) Logins
 	var l Logins
 	for _, p := range c.Profiles {
 		if (p.Bearer() || p.Leaf()) && (account == "" || slices.Contains(compile.Accounts(c, t, p), account)) {
-			l.add(p)
+			l = l.with(p)
 		}
 	}
 	return l
 }
 
-func (l *Logins) add(p *contract.Profile) { l.MQTT, l.Leaf = l.MQTT || p.Bearer(), l.Leaf || p.Leaf() }
+// with returns l and the kinds of login that a profile needs.
+func (l Logins) with(p *contract.Profile) Logins {
+	return Logins{l.MQTT || p.Bearer(), l.Leaf || p.Leaf()}
+}
 
 // allow enables these logins in the claims. Claims are rebuilt with both disabled, so a kind that no profile needs is disabled again.
 func (l Logins) allow(claims *jwt.AccountClaims) {

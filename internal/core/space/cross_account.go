@@ -10,15 +10,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// share adds an account's exports and imports from the contract's cross-account rows. Exports are private, so an import needs the
-// exporter's activation token. An import from an account that does not exist yet is left for the next pass.
-func (u *AccountUpdate) share(account string, claims *jwt.AccountClaims) error {
-	for _, x := range u.PartsOf(account).exportImports {
+// addExportImports adds an account's exports and imports, which come from the contract's cross-account rows.
+func (b *SpecBuilder) addExportImports(account string, all []jwtplan.Passage, claims *jwt.AccountClaims) error {
+	for _, x := range all {
 		if account == x.From {
 			addExport(claims, x)
 		}
 		if account == x.To {
-			if err := u.addImport(claims, x); err != nil {
+			if err := b.addImport(claims, x); err != nil {
 				return err
 			}
 		}
@@ -26,28 +25,25 @@ func (u *AccountUpdate) share(account string, claims *jwt.AccountClaims) error {
 	return nil
 }
 
-// renewImports adds the imports that an account has from the space's other accounts, with tokens from their current signing keys.
-func (u *AccountUpdate) renewImports(account string, claims *jwt.AccountClaims) error {
-	if u.names == nil {
-		u.names = map[string]string{}
-		for _, name := range u.Topology.Accounts {
-			acc, err := u.Account(name)
-			if err != nil {
-				return err
-			}
-			u.names[acc.Public] = name
-		}
+// renewImports gives an account's imports from the space's other accounts new activation tokens, if the edit rotates a signing key.
+func (b *SpecBuilder) renewImports(account string, claims *jwt.AccountClaims) error {
+	if len(b.edit.Rotations) == 0 {
+		return nil
 	}
-	had, err := u.Account(account)
+	names, err := b.accountName()
 	if err != nil {
 		return err
 	}
-	for _, i := range had.Claims.Imports {
-		from, ours := u.names[i.Account]
+	stored, err := b.space.Account(account)
+	if err != nil {
+		return err
+	}
+	for _, i := range stored.Claims.Imports {
+		from, ours := names[i.Account]
 		if !ours || i.LocalSubject != "" { // only another program renames an import
 			continue
 		}
-		if err := u.addImport(claims, jwtplan.Passage{Row: i.Name, From: from, Subject: i.Subject, Kind: i.Type}); err != nil {
+		if err := b.addImport(claims, jwtplan.Passage{Row: i.Name, From: from, Subject: i.Subject, Kind: i.Type}); err != nil {
 			return err
 		}
 	}
@@ -60,7 +56,10 @@ func addExport(claims *jwt.AccountClaims, x jwtplan.Passage) {
 	}
 }
 
-func (s *Space) addImport(claims *jwt.AccountClaims, x jwtplan.Passage) error {
+// addImport adds an import with the exporter's activation token, because exports are private. If either account does not exist yet,
+// the import is left for the second pass of [AccountPlan.Write].
+func (b *SpecBuilder) addImport(claims *jwt.AccountClaims, x jwtplan.Passage) error {
+	s := b.space
 	if s.Dir == nil || claims.Subject == "" {
 		return nil
 	}
@@ -72,7 +71,7 @@ func (s *Space) addImport(claims *jwt.AccountClaims, x jwtplan.Passage) error {
 	if err != nil {
 		return err
 	}
-	token, err := s.Dir.Activation(s.Name, id, claims.Subject, x.Subject, x.Kind, s.Env.Now())
+	token, err := s.Dir.Activation(s.Name, id, claims.Subject, x.Subject, x.Kind, b.env.Now())
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 )
 
 // cutAt checks a change of contract, and returns the time of the space's cutover in Unix seconds, or 0.
-func (s *Space) cutAt(old record.Record) (int64, error) {
+func (s wantedSpace) cutAt(old record.Record) (int64, error) {
 	from, cut := s.Request.CutFrom, s.Contract.Cutover
 	switch {
 	case from == "":
@@ -44,11 +44,11 @@ func (s *Space) cutAt(old record.Record) (int64, error) {
 const InTheWay = "of the old contract: run cotalctl cutover delete first"
 
 // cutRefusals returns a refusal for each old durable that blocks an in-place cutover.
-func (p *spacePlanner) cutRefusals() ([]provision.Action, error) {
-	if p.space.Request.CutFrom == "" {
+func cutRefusals(s *Space) ([]provision.Action, error) {
+	if s.Request.CutFrom == "" {
 		return nil, nil
 	}
-	actions, err := p.space.oldDurables(p.space.Contract.Cutover)
+	actions, err := oldDurables(s, s.Contract.Cutover)
 	for i := range actions {
 		actions[i].Action, actions[i].Reason = provision.Refuse, InTheWay
 	}
@@ -56,14 +56,14 @@ func (p *spacePlanner) cutRefusals() ([]provision.Action, error) {
 }
 
 // DeleteOld deletes the durables that block the switch to a new contract. Open the space with the contract that it is leaving.
-func (s *Space) DeleteOld(cut *contract.Cutover) (*Change, error) {
-	actions, err := s.oldDurables(cut)
+func DeleteOld(s *Space, cut *contract.Cutover) (*Change, error) {
+	actions, err := oldDurables(s, cut)
 	plan := NewPlan(s.Name, actions...)
 	return s.NewChange(plan, func() error { return s.applyPlan(plan) }), err
 }
 
 // oldDurables plans to delete the old contract's durables. It matches name and filter, because a new durable may have the same name.
-func (s *Space) oldDurables(cut *contract.Cutover) ([]provision.Action, error) {
+func oldDurables(s *Space, cut *contract.Cutover) ([]provision.Action, error) {
 	old, topology, err := record.Choice{Contract: cut.From, Topology: s.Topology.Name}.Load(record.Record{})
 	if err != nil {
 		return nil, err
@@ -105,8 +105,8 @@ type Enforced struct {
 	Missed   error             // why the list may be incomplete
 }
 
-// Enforced asks all servers of the directory for an account's JWT. The result is empty if no server runs.
-func (s *Space) Enforced(account string) (*Enforced, error) {
+// ReadEnforced asks all servers of the directory for an account's JWT. The result is empty if no server runs.
+func ReadEnforced(s *Space, account string) (*Enforced, error) {
 	v := &s.Servers
 	if v.Broker != nil {
 		return &Enforced{}, nil

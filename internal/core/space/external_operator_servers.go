@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,4 +113,25 @@ func (d *Dialer) refuses(key signingKey) bool {
 		}
 		return errors.Is(connect.Cause(err), nats.ErrAuthorization)
 	})
+}
+
+// LostKey explains why the servers refuse a directory's system credential. It returns other errors as they are.
+func LostKey(d *keydir.Dir, urls string, err error) error {
+	if d == nil || !errors.Is(connect.Cause(err), nats.ErrAuthorization) {
+		return err
+	}
+	if own, stranger := ownServers(d, urls); stranger && (own != "" || !d.Guest()) {
+		return exit.Failed(cmp.Or(errors.Unwrap(err), err), "it seems to belong to another deployment, so check --server and --dir; the servers of "+
+			show.Path(d.Path())+" are "+cmp.Or(own, "not on record"))
+	}
+	if !d.Guest() {
+		return exit.Failed(cmp.Or(errors.Unwrap(err), err), "check that this address does not lead to another deployment; a server of this one may "+
+			"have an earlier system account, as after a start with an empty disk and a configuration from before rotate system; "+
+			"only then restart it on the output of cotalctl broker config --dir "+show.Arg(d.Path()))
+	}
+	spaces, _ := d.Spaces() // the hint can do without
+	return exit.Failed(fmt.Errorf("the server refuses the system credentials of %s; a push of the system account from elsewhere, as by nsc push, "+
+		"removes their signing key %s", show.Path(d.Path()), d.GuestKey()),
+		"the space's users are not affected; add a new key with cotalctl provision space "+cmp.Or(append(spaces, "NAME")...)+
+			" and --operator NAME, or --creds FILE of a system user")
 }

@@ -23,7 +23,7 @@ func provisionSpace(t *testing.T, env *Env, req Request) {
 	prepared, err := Open(env, req, ToProvision)
 	natstest.OK(t, err)
 	defer prepared.Close()
-	change, err := prepared.Provision()
+	change, err := Provision(prepared)
 	natstest.OK(t, err)
 	natstest.OK(t, change.Apply())
 }

@@ -5,29 +5,30 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// proveIssuers fails unless the callout and the plane have the provisioned contract. It unlocks the directory, which a plane needs for that.
-func (p *spacePlanner) proveIssuers() error {
-	if !p.space.Info.Callout || !p.space.Servers.External() {
+// verifyIssuers fails unless the callout and the plane have the provisioned contract. It unlocks the directory, which a plane needs for that.
+func verifyIssuers(s *Space, replaced *contract.Contract) error {
+	if !s.Info.Callout || !s.Servers.External() {
 		return nil
 	}
-	want, err := record.Issuers(p.space.Dir, p.space.Name, p.space.Env.Now())
+	want, err := record.Issuers(s.Dir, s.Name, s.Env.Now())
 	if err != nil || want.Callout == "" {
 		return err
 	}
-	if p.space.ReleaseLock != nil {
-		p.space.ReleaseLock()
+	if s.ReleaseLock != nil {
+		s.ReleaseLock()
 	}
-	limit := p.space.Request.Timeout
-	if p.space.Request.PlanOnly {
+	limit := s.Request.Timeout
+	if s.Request.PlanOnly {
 		limit = 0
 	}
-	found, err := want.Prove(p.space.Env.Context, issuer.On(p.space.Writer().Links), limit, p.replaced)
+	found, err := want.Prove(s.Env.Context, issuer.On(s.Writer().Links), limit, replaced)
 	for _, f := range found {
-		p.space.Servers.Say("note: " + f.Text + "; " + f.Hint)
+		s.Servers.Say("note: " + f.Text + "; " + f.Hint)
 	}
 	return err
 }

@@ -14,33 +14,33 @@ import (
 
 // ProvisionHolder plans the durables and KV entries of one user of a lifecycle. It refuses a user for which no credential could be minted.
 // Changes returned by earlier calls become invalid.
-func (s *Space) ProvisionHolder(lifecycle string, params record.Params) (*Change, error) {
+func ProvisionHolder(s *Space, lifecycle string, params record.Params) (*Change, error) {
 	s.session.CloseHolders()
-	in, err := s.holder(lifecycle, params)
+	in, err := holderInput(s, lifecycle, params)
 	if err != nil {
 		return nil, err
 	}
 	if err := Mintable(s.Env, s.Loaded, lifecycle, in); err != nil {
 		return nil, err
 	}
-	return s.ProvisionInput(lifecycle, in)
+	return ProvisionInput(s, lifecycle, in)
 }
 
 // ProvisionInput is ProvisionHolder for parameters that are already parsed.
-func (s *Space) ProvisionInput(lifecycle string, in compile.Input) (*Change, error) {
+func ProvisionInput(s *Space, lifecycle string, in compile.Input) (*Change, error) {
 	if err := s.restoreMemory(); err != nil {
 		return nil, err
 	}
 	plan, err := s.session.PlanLifecycle(s.Env.Context, lifecycle, in)
 	if err == nil {
-		err = s.noteMemory(plan, memoryOfHolder)
+		err = noteMemory(s, plan, memoryOfHolder)
 	}
 	return s.change(plan, credential.BadInput(err))
 }
 
 // RemoveHolder plans to remove one user's durables and KV entries, and nothing else. It works even if minting would refuse the user.
-func (s *Space) RemoveHolder(lifecycle string, params record.Params) (*Change, error) {
-	in, err := s.holder(lifecycle, params)
+func RemoveHolder(s *Space, lifecycle string, params record.Params) (*Change, error) {
+	in, err := holderInput(s, lifecycle, params)
 	if err != nil {
 		return nil, err
 	}
@@ -52,12 +52,12 @@ func (s *Space) RemoveHolder(lifecycle string, params record.Params) (*Change, e
 }
 
 // KeepsRecords reports whether a lifecycle writes KV entries. These prevent a removed user from being provisioned again.
-func (s *Space) KeepsRecords(lifecycle string) bool {
+func KeepsRecords(s record.Loaded, lifecycle string) bool {
 	return len(s.Contract.Lifecycles[lifecycle].Records) > 0
 }
 
-// holder reads and checks the parameters of the user that a lifecycle is provisioned for.
-func (s *Space) holder(lifecycle string, params record.Params) (compile.Input, error) {
+// holderInput reads and checks the parameters of the user that a lifecycle is provisioned for.
+func holderInput(s *Space, lifecycle string, params record.Params) (compile.Input, error) {
 	decl, ok := s.Contract.Lifecycles[lifecycle]
 	if !ok {
 		return compile.Input{}, exit.Failed(fmt.Errorf("contract %s declares no lifecycle %q", s.Contract.Name, lifecycle), "")

@@ -151,7 +151,7 @@ func (s *Space) ReadRecord() (err error) {
 		return err
 	}
 	if s.Request.Away && s.Name != "" {
-		return s.checkNotCopying()
+		return checkNotCopying(s.Loaded)
 	}
 	return condition.Refusal(condition.Facts{Dir: s.Dir, Spaces: []record.Record{s.Recorded}}, s.Servers.kind)
 }

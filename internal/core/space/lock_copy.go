@@ -10,10 +10,13 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // copyLock is held while the streams of a space that is away are copied. It exists only during the copy, or after a kill.
-func (s *Space) copyLock() string { return filepath.Join(s.Dir.Path(), "spaces", s.Name, "copy.lock") }
+func copyLock(s record.Loaded) string {
+	return filepath.Join(s.Dir.Path(), "spaces", s.Name, "copy.lock")
+}
 
 // WhileUnlocked copies streams without the directory's lock, so that other commands need not wait for it. An embedded broker keeps the lock,
 // because no other command could reach that broker.
@@ -24,7 +27,7 @@ func (s *Space) WhileUnlocked(copyStreams func() error) error {
 	release := func() {}
 	if s.Request.Away { // the Away mark keeps out all commands but those of a restore or a move
 		var err error
-		if release, err = files.TryLock(s.copyLock()); err != nil {
+		if release, err = files.TryLock(copyLock(s.Loaded)); err != nil {
 			return err
 		}
 	}
@@ -39,17 +42,17 @@ func (s *Space) WhileUnlocked(copyStreams func() error) error {
 	s.Writer().DropReadings()
 	if s.Request.Away {
 		release() // Windows removes no open file
-		failed = cmp.Or(failed, files.Remove(s.copyLock()))
+		failed = cmp.Or(failed, files.Remove(copyLock(s.Loaded)))
 	}
 	return cmp.Or(failed, s.ReadRecord())
 }
 
 // checkNotCopying fails while another command is in [Space.WhileUnlocked] for this space.
-func (s *Space) checkNotCopying() error {
-	if _, err := os.Stat(s.copyLock()); errors.Is(err, fs.ErrNotExist) {
+func checkNotCopying(s record.Loaded) error {
+	if _, err := os.Stat(copyLock(s)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	release, err := files.TryLock(s.copyLock())
+	release, err := files.TryLock(copyLock(s))
 	if errors.Is(err, files.ErrLocked) {
 		return exit.Failed(fmt.Errorf("another command is copying the streams of space %s", s.Name), "wait for it to finish, then try again")
 	} else if err == nil {

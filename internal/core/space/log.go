@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/changelog"
@@ -17,15 +16,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Logger describes the changes of a space for its log.
-type Logger struct{ *Space }
-
-// Around calls do, which carries out a plan, and logs the change. A denial logs itself.
-func (s Logger) Around(plan *provision.Plan, do func() error) error {
+// Logged calls do, which carries out a plan, and adds the change to the log of the space. A revocation writes its own entry.
+func Logged(s *Space, plan *provision.Plan, do func() error) error {
 	isNew := s.Recorded.Contract == ""
 	var before []keydir.Issued
 	if !isNew && s.Dir != nil && slices.ContainsFunc(plan.Actions, endsLogins) {
-		before = s.Valid()
+		before = minted.Valid(s.Loaded, s.Env.Now())
 	}
 	records := target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}
 	was, _ := records.AppliedText() // the log must not fail a change
@@ -37,7 +33,7 @@ func (s Logger) Around(plan *provision.Plan, do func() error) error {
 	e.Reached = s.Servers.Reached()
 	if after, unread := minted.StillValid(s.Dir, s.Name, before); unread == nil && len(after) < len(before) {
 		left := slice.Group(after, minted.ID)
-		e.Ended = s.LoginsOf(slice.Filter(before, func(i keydir.Issued) bool { return left[minted.ID(i)] == nil }))
+		e.Ended = minted.Logins(s.Loaded, slice.Filter(before, func(i keydir.Issued) bool { return left[minted.ID(i)] == nil }))
 	}
 	if plan.Space == "" {
 		logEverywhere(s.Env, s.Dir, e)
@@ -49,10 +45,10 @@ func (s Logger) Around(plan *provision.Plan, do func() error) error {
 	}
 	if text, _ := records.AppliedText(); record.ManagedByApply(rec) && (isNew || !bytes.Equal(text, was)) { // it was restored
 		e.Policy = changelog.Text(text)
-		e.Barred = s.barred()
+		e.Barred = minted.RevokedListedUsers(s.Loaded)
 	} else if !record.ManagedByApply(rec) {
 		e.Contract = record.ContractID(rec)
-		e.First = isNew && len(s.Valid()) == 0 // a restore brings credentials
+		e.First = isNew && len(minted.Valid(s.Loaded, s.Env.Now())) == 0 // a restore brings credentials
 	}
 	changelog.Warn(s.Env.Notes, changelog.Append(record.Folder(s.Dir, s.Name), s.Env.Now(), e))
 	return err
@@ -60,32 +56,6 @@ func (s Logger) Around(plan *provision.Plan, do func() error) error {
 
 func endsLogins(a provision.Action) bool {
 	return a.Action != provision.None && slices.Contains([]string{provision.KindAccount, provision.KindKey, provision.KindCredential}, a.Kind)
-}
-
-// Valid returns the space's credentials that work, as far as the records can be read.
-func (s Logger) Valid() []keydir.Issued {
-	records, _ := s.Dir.Issued(s.Name, s.Env.Now())
-	records, _ = minted.StillValid(s.Dir, s.Name, records)
-	return records
-}
-
-func (s Logger) members() map[string]*keydir.Member {
-	roster, _ := s.Dir.Roster(s.Name) // the log must not fail a change
-	return cmp.Or(roster, &keydir.Roster{}).Users
-}
-
-func (s Logger) barred() []string {
-	members := s.members()
-	return slice.Filter(sorted.Keys(members), func(name string) bool { return members[name].Revoked })
-}
-
-func (s Logger) LoginsOf(records []keydir.Issued) []apply.Login {
-	members := s.members()
-	return slice.Map(records, func(i keydir.Issued) apply.Login {
-		login := minted.NamedLogin(s.Contract, i)
-		login.Listed = members[i.Name] != nil && minted.ID(members[i.Name].Newest()) == minted.ID(i)
-		return login
-	})
 }
 
 func changeEntry(env *Env, plan *provision.Plan, failure error) changelog.Entry {

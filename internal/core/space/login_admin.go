@@ -21,7 +21,7 @@ const AdminRole = "cotalctl:login"
 var adminRequests = jwt.StringList{"$SYS.REQ.SERVER.PING.JSZ", "$SYS.REQ.SERVER.PING.STATSZ", "$SYS.REQ.ACCOUNT.*.CONNZ", "$SYS.REQ.SERVER.*.KICK"}
 
 // LacksAdmin reports whether the key is missing, and can be added.
-func (s *Space) LacksAdmin() (bool, error) {
+func LacksAdmin(s *Space) (bool, error) {
 	if s.Dir.Guest() {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the system account is the operator's, so cotalctl login will not list or drop connections")
 		return false, nil
@@ -38,13 +38,13 @@ func (s *Space) LacksAdmin() (bool, error) {
 }
 
 // RestoreAdmin makes the key for a restored callout, because no backup has the system account.
-func (s *Space) RestoreAdmin() error {
+func RestoreAdmin(s *Space) error {
 	if !s.Info.Callout || !s.Contract.Policy {
 		return nil
 	}
-	lacks, err := s.LacksAdmin()
+	lacks, err := LacksAdmin(s)
 	if lacks {
-		err = s.AddAdmin()
+		err = AddAdmin(s)
 	}
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (s *Space) RestoreAdmin() error {
 	return s.Servers.pushAndVerifySystem()
 }
 
-func (s *Space) AddAdmin() error {
+func AddAdmin(s *Space) error {
 	key, public, err := s.newSigningKey()
 	if err != nil {
 		return err

@@ -103,7 +103,7 @@ const (
 )
 
 // noteMemory adds note to the actions that create something in memory, if the broker is embedded or does not exist yet.
-func (s *Space) noteMemory(plan *provision.Plan, note string) error {
+func noteMemory(s *Space, plan *provision.Plan, note string) error {
 	if s.Servers.Broker == nil && s.Dir != nil || !keepsMemory(s.Contract) {
 		return nil
 	}

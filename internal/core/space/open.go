@@ -77,8 +77,10 @@ func Open(env *Env, req Request, p Purpose) (*Space, error) {
 	case ToProvision, ToAdopt:
 		steps = []func() error{s.prepare, check}
 	case ToRevoke:
-		steps = []func() error{s.loadRecorded, s.Start, check, v.CheckAccess, v.link}
-	case ToRotate, ToReplaceSystem, ToUndoRestore, ToSetUpCallout:
+		steps = []func() error{s.loadRecorded, s.Start, check, v.CheckAccess, v.link, s.checkAccountsDeclared}
+	case ToRotate:
+		steps = []func() error{s.loadRecorded, s.Start, v.CheckAccess, check, v.LinkAll, s.checkAccountsDeclared}
+	case ToReplaceSystem, ToUndoRestore, ToSetUpCallout:
 		steps = []func() error{s.loadRecorded, s.Start, v.CheckAccess, check, v.LinkAll}
 	case ToMove:
 		steps = []func() error{running, s.loadRecorded, s.Start, v.CheckAccess, v.LinkAll, v.Missed, check}

@@ -15,11 +15,11 @@ import (
 
 // CheckDirMade refuses --server for a directory that does not exist yet. The server cannot trust the new operator, so the command would
 // fail and leave a useless directory.
-func (s *Space) CheckDirMade() error {
-	if s.Request.Server == "" || s.Request.PlanOnly || !record.IsVacant(s.Request.Dir) {
+func CheckDirMade(req Request) error {
+	if req.Server == "" || req.PlanOnly || !record.IsVacant(req.Dir) {
 		return nil
 	}
-	return exit.Failed(s.ErrNoKeys(),
+	return exit.Failed(ErrNoKeys(req),
 		"name its directory with --dir, or its operator with --operator; for a new server, provision the space without --server first, "+
 			"and run it with the output of cotalctl broker config")
 }
@@ -45,6 +45,7 @@ func checkClock(server string, ahead time.Duration) error {
 		"correct the clock with NTP and run it again; nothing was changed")
 }
 
-func (s *Space) ErrNoKeys() error {
-	return fmt.Errorf("server %s cannot trust the keys of %s, which do not exist yet", connect.Redacted(s.Request.Server), show.Path(s.Request.Dir))
+// ErrNoKeys is the error for --server with a directory that does not exist yet.
+func ErrNoKeys(req Request) error {
+	return fmt.Errorf("server %s cannot trust the keys of %s, which do not exist yet", connect.Redacted(req.Server), show.Path(req.Dir))
 }

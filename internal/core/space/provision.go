@@ -8,61 +8,107 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // Provision plans the changes that make the space's accounts and their resources match the contract.
-func (s *Space) Provision() (*Change, error) {
-	p := &spacePlanner{space: s, assessed: apply.NewPlan(s.Name, "")}
-	err := target.InTurn(p.planHead, p.readVersions, p.planStores, p.assessStores, p.checkConsumers,
-		p.planDirectory, p.assessGrants)
+func Provision(s *Space) (*Change, error) {
+	accountPlan, err := PlanAccounts(s, AccountEdit{})
 	if err != nil {
 		return nil, err
 	}
-	change := s.AccountChange(p.plan, func() error { return p.accounts.provision(p.plan, p.system) })
-	change.Assessed = p.assessed
-	change.Lagging = func() error { return cmp.Or(p.proveIssuers(), p.proveConsumers()) }
+	accountSteps, err := accountActions(s, accountPlan)
+	if err != nil {
+		return nil, err
+	}
+	assessed := apply.NewPlan(s.Name, "")
+	replaced, versions, err := readVersions(s, assessed)
+	if err != nil {
+		return nil, err
+	}
+	push := accountPlan.Sync
+	if versions.Edited { // push only what is on record: the plan may yet be refused
+		push = s.Servers.PushAndVerify
+	}
+	if accountPlan, err = accountPlan.CatchUp(push); err != nil {
+		return nil, err
+	}
+	plan, err := planStores(s, accountPlan.WithoutStores(), versions)
+	if err != nil {
+		return nil, err
+	}
+	effects := assessor{space: s, versions: versions, assessed: assessed}
+	if err := effects.assessStores(plan); err != nil {
+		return nil, err
+	}
+	if err := effects.checkConsumers(plan); err != nil {
+		return nil, err
+	}
+	directorySteps, system, err := planDirectory(s)
+	if err != nil {
+		return nil, err
+	}
+	plan.Actions = slices.Concat(s.joined, accountSteps, directorySteps, plan.Actions)
+	if err := effects.assessGrants(accountPlan); err != nil {
+		return nil, err
+	}
+	change := s.AccountChange(plan, func() error { return applyProvision(s, plan, accountPlan, system) })
+	change.Assessed = assessed
+	change.Lagging = func() error { return cmp.Or(verifyIssuers(s, replaced), verifyConsumers(assessed)) }
 	return change, nil
 }
 
-// provision writes the accounts, pushes them to the broker, and applies the plan.
-func (u *AccountUpdate) provision(plan *provision.Plan, system *SystemEdit) error {
-	if err := u.LogFitness(plan); err != nil {
+// applyProvision writes the accounts and the record, pushes the accounts to the servers, and then creates the stores.
+func applyProvision(s *Space, plan *provision.Plan, accountPlan *AccountPlan, system *SystemEdit) error {
+	if err := s.LogFitness(plan); err != nil {
 		return err
 	}
-	replaces := slices.ContainsFunc(plan.Actions, func(a provision.Action) bool { return a.Kind == provision.KindContract })
-	if replaces {
-		if err := u.Revise(); err != nil {
+	replacesContract := slices.ContainsFunc(plan.Actions, func(a provision.Action) bool { return a.Kind == provision.KindContract })
+	if replacesContract {
+		if err := accountPlan.Revise(); err != nil {
 			return err
 		}
 	}
-	if err := u.EnsureAccounts(); err != nil {
+	if err := accountPlan.Write(); err != nil {
 		return err
 	}
-	if !u.Provisioned() { // mark the records as complete before the first credential is minted
-		if err := u.Dir.BeginIssued(u.Name); err != nil {
-			return err
-		}
-	}
-	if err := target.InTurn(u.storeContract, u.WriteRecord); err != nil {
+	if err := writeProvisioned(s); err != nil {
 		return err
 	}
-	if u.Provisioned() && u.Was != u.Info.Contract {
-		fmt.Fprintf(u.Env.Notes, "cotalctl: note: the contract of space %s is now recorded as %s, before as %s\n", u.Name, u.Info.Contract, u.Was)
-	}
-	if done, err := u.Configured(); err != nil {
-		return err
-	} else if !done {
-		if err := u.WriteConfig(); err != nil {
-			return err
-		}
-	}
-	if err := u.StoreSystemKeys(system); err != nil {
+	if err := system.Store(); err != nil {
 		return err
 	}
-	err := target.InTurn(u.Servers.PushAndVerify, u.Servers.CheckAdmitted, func() error { return u.applyPlan(plan) })
-	if err != nil && replaces {
-		fmt.Fprintln(u.Env.Notes, "cotalctl: warning: new credentials already follow the new contract, but the servers may not: "+
+	err := target.InTurn(s.Servers.PushAndVerify, s.Servers.CheckAdmitted, func() error { return s.applyPlan(plan) })
+	if err != nil && replacesContract {
+		fmt.Fprintln(s.Env.Notes, "cotalctl: warning: new credentials already follow the new contract, but the servers may not: "+
 			"run this again, or provision the old contract")
 	}
 	return err
+}
+
+// writeProvisioned stores the contract, space.yaml and server.conf, in this order.
+func writeProvisioned(s *Space) error {
+	if !s.Provisioned() { // mark the records as complete before the first credential is minted
+		if err := s.Dir.BeginIssued(s.Name); err != nil {
+			return err
+		}
+	}
+	before, err := record.WithCurrentPath(s.Recorded)
+	if err != nil {
+		return err
+	}
+	if err := storeContract(s, before.Contract); err != nil {
+		return err
+	}
+	if err := s.WriteRecord(); err != nil {
+		return err
+	}
+	if s.Provisioned() && before.Contract != s.Info.Contract {
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: the contract of space %s is now recorded as %s, before as %s\n",
+			s.Name, s.Info.Contract, before.Contract)
+	}
+	if done, err := s.Configured(); err != nil || done {
+		return err
+	}
+	return s.WriteConfig()
 }

@@ -8,29 +8,30 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
 // checkConsumers adds to the plan the consumers that deliver more than the contract grants. A server checks a filter only when the
 // consumer is created or updated, so even a new credential would get those messages. apply does this for the spaces that it manages.
-func (p *spacePlanner) checkConsumers() error {
-	if !p.space.Provisioned() || p.space.ManagedByApply() || p.space.Request.CutFrom != "" {
+func (a assessor) checkConsumers(plan *provision.Plan) error {
+	if !a.space.Provisioned() || a.space.ManagedByApply() || a.space.Request.CutFrom != "" {
 		return nil
 	}
-	shape, err := resources.Declare(p.space.Contract, p.space.Topology, p.space.Name, p.space.Info.Replicas)
+	shape, err := resources.Declare(a.space.Contract, a.space.Topology, a.space.Name, a.space.Info.Replicas)
 	if err != nil {
 		return err
 	}
-	for _, store := range target.StoresOf(p.plan, shape) {
+	for _, store := range target.StoresOf(plan, shape) {
 		if store.Actual == nil || !shape.NamesConsumers(store.Account, store.Stream) {
 			continue
 		}
-		target.ObserveConsumers(p.space.Env.Context, store, p.space.session)
+		target.ObserveConsumers(a.space.Env.Context, store, a.space.session)
 		if !store.ConsumersKnown {
-			p.assessed.Warn(apply.Unmet, apply.KindStream, store.Label, "its consumers cannot be checked, because not all of them have answered")
+			a.assessed.Warn(apply.Unmet, apply.KindStream, store.Label, "its consumers cannot be checked, because not all of them have answered")
 		}
 		for _, c := range store.Consumers {
 			if part := shape.BeyondRows(resources.Existing{Account: store.Account, Stream: store.Next(), Config: c.Config}); part != "" {
-				p.assessed.Warn(apply.Unmet, apply.KindConsumer, store.Label+"/"+c.Name,
+				a.assessed.Warn(apply.Unmet, apply.KindConsumer, store.Label+"/"+c.Name,
 					"this consumer still delivers "+string(part)+", which is more than the contract grants")
 			}
 		}
@@ -38,9 +39,9 @@ func (p *spacePlanner) checkConsumers() error {
 	return nil
 }
 
-// proveConsumers fails if checkConsumers has found anything.
-func (p *spacePlanner) proveConsumers() error {
-	unmet := slice.Filter(p.assessed.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet })
+// verifyConsumers fails if [assessor.checkConsumers] has found anything.
+func verifyConsumers(assessed *apply.Plan) error {
+	unmet := slice.Filter(assessed.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet })
 	if len(unmet) == 0 {
 		return nil
 	}
@@ -49,6 +50,6 @@ func (p *spacePlanner) proveConsumers() error {
 	if unmet[0].Kind == apply.KindStream {
 		hint = "cotalctl doctor shows which consumers do not answer; run this again when they do"
 	}
-	names := apply.Names(p.assessed.With(apply.Unmet))
+	names := apply.Names(assessed.With(apply.Unmet))
 	return exit.Refused(fmt.Errorf("the contract is provisioned, but it is not known to be enforced for %s", names), hint)
 }

@@ -25,21 +25,21 @@ var schemaLine = lazy.Regexp(`\A# yaml-language-server: .*\n`)
 
 // contractActions shows how the contract that is being provisioned differs from the stored one, and which credentials keep what it no longer
 // grants.
-func (p *spacePlanner) contractActions() ([]provision.Action, error) {
-	stored, err := record.StoredVersion(p.space.Recorded)
-	if err != nil || p.space.Version == "" && stored == "" {
+func contractActions(s *Space) ([]provision.Action, error) {
+	stored, err := record.StoredVersion(s.Recorded)
+	if err != nil || s.Version == "" && stored == "" {
 		return nil, err
 	}
-	stored = record.VersionOr(stored, p.space.Recorded.Contract)
-	next, texts := p.space.nextVersion()
+	stored = record.VersionOr(stored, s.Recorded.Contract)
+	next, texts := nextVersion(s)
 	if stored == "" {
-		return nil, p.noteUnversioned()
+		return nil, noteUnversioned(s)
 	}
 	var actions []provision.Action
-	onlyExtends := record.BuiltIn(stored) && p.space.Contract.Base != nil && p.space.Contract.Base.Name == stored
+	onlyExtends := record.BuiltIn(stored) && s.Contract.Base != nil && s.Contract.Base.Name == stored
 	if stored != next && !onlyExtends {
-		was, _ := record.ContractFiles(record.AtEarlierVersion(p.space.Recorded, stored).Contract)
-		changed := provision.Action{Kind: provision.KindContract, Name: p.space.Contract.Name, Action: provision.Update, Diff: []string{}}
+		was, _ := record.ContractFiles(record.AtEarlierVersion(s.Recorded, stored).Contract)
+		changed := provision.Action{Kind: provision.KindContract, Name: s.Contract.Name, Action: provision.Update, Diff: []string{}}
 		for _, name := range sorted.Set(sorted.Keys(was), sorted.Keys(texts)) {
 			switch before, after := was[name], texts[name]; {
 			case before == nil:
@@ -50,45 +50,45 @@ func (p *spacePlanner) contractActions() ([]provision.Action, error) {
 				changed.Diff = append(changed.Diff, name+": changed")
 			}
 		}
-		changed.Diff = append(changed.Diff, p.leftBehind(stored)...)
+		changed.Diff = append(changed.Diff, leftBehind(s, stored)...)
 		actions = append(actions, changed)
 	}
-	all, err := minted.OverprivilegedUnder(p.space.Dir, p.space.Recorded, p.space.Contract, next, p.space.Env.Now())
+	all, err := minted.OverprivilegedUnder(s.Dir, s.Recorded, s.Contract, next, s.Env.Now())
 	if len(all) == 0 {
 		return actions, err
 	}
 	lines := slice.Map(all, minted.Overprivileged.String)
 	return append(actions, provision.Action{Kind: provision.KindCredential, Name: "outdated", Action: provision.None,
-		Diff: append(lines, "to end them now: "+minted.RevokeCommand(p.space.Name))}), err
+		Diff: append(lines, "to end them now: "+minted.RevokeCommand(s.Name))}), err
 }
 
 // leftBehind returns a line of the plan for each store that only an earlier version declares.
-func (p *spacePlanner) leftBehind(version string) []string {
-	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(p.space.Recorded, version))
+func leftBehind(s *Space, version string) []string {
+	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(s.Recorded, version))
 	if err != nil {
 		return nil // the outdated credentials say that it cannot be read
 	}
-	return slice.Map(p.space.StrandedStores(was, placed), func(store string) string { return "no longer uses the " + store + ", which keeps its messages" })
+	return slice.Map(s.StrandedStores(was, placed), func(store string) string { return "no longer uses the " + store + ", which keeps its messages" })
 }
 
 // noteUnversioned says that the credentials of an earlier release cannot be compared with the contract that is stored first.
-func (p *spacePlanner) noteUnversioned() error {
-	if !p.space.Provisioned() {
+func noteUnversioned(s *Space) error {
+	if !s.Provisioned() {
 		return nil
 	}
-	issued, err := p.space.Dir.Issued(p.space.Name, p.space.Env.Now())
+	issued, err := s.Dir.Issued(s.Name, s.Env.Now())
 	if err == nil {
-		issued, err = minted.StillValid(p.space.Dir, p.space.Name, issued)
+		issued, err = minted.StillValid(s.Dir, s.Name, issued)
 	}
 	if len(issued) > 0 {
-		fmt.Fprintf(p.space.Env.Notes, "cotalctl: note: %s of an earlier release will count as minted under this contract; cotalctl audit finds "+
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s of an earlier release will count as minted under this contract; cotalctl audit finds "+
 			"the files that have more\n", textfmt.Count(len(issued), "valid credential"))
 	}
 	return err
 }
 
 // nextVersion returns the version that is being provisioned, and its files.
-func (s *Space) nextVersion() (string, map[string][]byte) {
+func nextVersion(s *Space) (string, map[string][]byte) {
 	if !record.BuiltIn(s.Info.Contract) {
 		return s.Version, s.texts
 	}
@@ -96,19 +96,20 @@ func (s *Space) nextVersion() (string, map[string][]byte) {
 	return s.Info.Contract, texts
 }
 
-// storeContract keeps the text that is being provisioned. That of a built-in contract is kept only when the space leaves it or returns to it.
-func (s *Space) storeContract() error {
-	returns := record.BuiltIn(s.Info.Contract) && filepath.IsAbs(s.Was)
+// storeContract keeps the files of the contract that is being provisioned. The files of a built-in contract are kept only when the space
+// leaves that contract or returns to it. before is the contract that the record has named so far.
+func storeContract(s *Space, before string) error {
+	returns := record.BuiltIn(s.Info.Contract) && filepath.IsAbs(before)
 	if s.Version == "" && !returns {
 		return nil
 	}
-	if record.BuiltIn(s.Was) {
-		texts, _ := record.ContractFiles(s.Was)
-		if err := keydir.StoreContract(s.Dir, s.Name, s.Was, texts, s.Env.Now()); err != nil {
+	if record.BuiltIn(before) {
+		texts, _ := record.ContractFiles(before)
+		if err := keydir.StoreContract(s.Dir, s.Name, before, texts, s.Env.Now()); err != nil {
 			return err
 		}
 	}
-	version, texts := s.nextVersion()
+	version, texts := nextVersion(s)
 	return keydir.StoreContract(s.Dir, s.Name, version, texts, s.Env.Now())
 }
 
@@ -123,7 +124,7 @@ type Source struct {
 }
 
 // DiffersFromStored is false if the files of the contract differ from those in force only in comments and layout.
-func (s *Space) DiffersFromStored() bool {
+func DiffersFromStored(s *Space) bool {
 	stored, err := record.StoredVersion(s.Recorded)
 	if err != nil || stored == "" {
 		return true
@@ -132,8 +133,8 @@ func (s *Space) DiffersFromStored() bool {
 	return !maps.EqualFunc(was, s.texts, source.SaysTheSame)
 }
 
-// Source returns nil for a contract that is built in, or that only the directory has.
-func (s *Space) Source() *Source {
+// SourceOf returns nil for a contract that is built in, or that only the directory has.
+func SourceOf(s *Space) *Source {
 	info, err := os.Stat(s.Info.Contract)
 	if s.Version == "" || err != nil {
 		return nil

@@ -16,124 +16,111 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// spacePlanner makes the plan of provision space. [accountUpdate.provision] carries it out.
-type spacePlanner struct {
-	space    *Space
-	replaced *contract.Contract // the contract in force, if this run changes it
-	accounts *AccountUpdate
-	system   *SystemEdit
-	head     []provision.Action // those that come before the stores
-	plan     *provision.Plan
-	versions assess.Change // without a snapshot
-	assessed *apply.Plan
-}
-
-func (p *spacePlanner) planHead() (err error) {
-	if p.accounts, err = p.space.planAccounts(AccountEdit{}); err != nil {
-		return err
-	}
-	for _, k := range p.space.Info.Scoped {
-		if len(p.space.Contract.Invariants) == 0 {
+// accountActions returns the first lines of the plan: what refuses a cutover, and then each account with its signing key.
+func accountActions(s *Space, accountPlan *AccountPlan) ([]provision.Action, error) {
+	for _, k := range s.Info.Scoped {
+		if len(s.Contract.Invariants) == 0 {
 			break
 		}
-		if err := p.space.checkScoped(k, nil); err != nil { // its users get the new rows without being minted again
-			return exit.Refused(fmt.Errorf("scoped key %s: %v", k.Name, err), "correct the row, or first run cotalctl deprovision scoped "+k.Name)
+		if err := checkScoped(s.Loaded, k, nil); err != nil { // the key's users get the new rows without being minted again
+			return nil, exit.Refused(fmt.Errorf("scoped key %s: %v", k.Name, err),
+				"correct the row, or first run cotalctl deprovision scoped "+k.Name)
 		}
 	}
-	if p.head, err = p.cutRefusals(); err != nil {
-		return err
-	}
-	for _, acc := range p.accounts.Accounts {
-		p.head = append(p.head, p.space.AccountActions(&acc)...)
-	}
-	if p.space.Request.PlanOnly && slices.ContainsFunc(p.accounts.Accounts, func(acc AccountState) bool { return acc.deleted }) {
-		return exit.Refused(fmt.Errorf("accounts of space %s were deleted from the servers, so its streams cannot be inspected", p.space.Name),
-			"run it without --plan, which first pushes the accounts as the directory has them")
-	}
-	return nil
-}
-
-// readVersions loads the contract in force, if another replaces it. A cutover has a plan of its own.
-func (p *spacePlanner) readVersions() error {
-	stored, err := record.StoredVersion(p.space.Recorded)
-	stored = record.VersionOr(stored, p.space.Recorded.Contract)
-	if err != nil || stored == "" || stored == record.VersionOr(p.space.Version, p.space.Info.Contract) || p.space.Request.CutFrom != "" {
-		return err
-	}
-	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(p.space.Recorded, stored))
+	actions, err := cutRefusals(s)
 	if err != nil {
-		p.assessed.Add(apply.Item{Mark: apply.Look, Kind: apply.KindContract, Name: p.space.Contract.Name, Effect: apply.Deletes, Cause: p.space.Version,
-			Text: "the version in force cannot be read, so waiting messages may lose their reader unnoticed"})
-		return nil
+		return nil, err
 	}
-	p.replaced = was
-	old, errOld := assess.NewVersion(was, placed, p.space.Name, p.space.Recorded.Replicas)
-	next, errNext := assess.NewVersion(p.space.Contract, p.space.Topology, p.space.Name, p.space.Info.Replicas)
-	if err = cmp.Or(errOld, errNext); err == nil {
-		p.versions = assess.Between(old, next)
+	for _, acc := range accountPlan.Accounts {
+		if acc.deleted && s.Request.PlanOnly {
+			return nil, exit.Refused(fmt.Errorf("accounts of space %s were deleted from the servers, so its streams cannot be inspected", s.Name),
+				"run it without --plan, which first pushes the accounts as the directory has them")
+		}
+		actions = append(actions, acc.Action(s.Loaded), acc.keyAction(s.Loaded))
 	}
-	return err
+	return actions, nil
 }
 
-func (p *spacePlanner) planStores() (err error) {
-	push := p.accounts.SyncAccounts
-	if p.versions.Edited { // only what is on record: the plan may yet be refused
-		push = p.space.Servers.PushAndVerify
+// readVersions returns the contract that this run replaces, and how the new contract differs from it. Both results are zero if the
+// contract stays, and for a cutover, which has a plan of its own. If the replaced contract cannot be read, assessed gets a warning.
+func readVersions(s *Space, assessed *apply.Plan) (replaced *contract.Contract, change assess.Change, err error) {
+	stored, err := record.StoredVersion(s.Recorded)
+	stored = record.VersionOr(stored, s.Recorded.Contract)
+	stays := stored == "" || stored == record.VersionOr(s.Version, s.Info.Contract)
+	if err != nil || stays || s.Request.CutFrom != "" {
+		return nil, change, err
 	}
-	if err := p.accounts.CatchUp(push); err != nil {
-		return err
+	replaced, topology, err := record.Choice{}.Load(record.AtEarlierVersion(s.Recorded, stored))
+	if err != nil {
+		assessed.Add(apply.Item{Mark: apply.Look, Kind: apply.KindContract, Name: s.Contract.Name, Effect: apply.Deletes, Cause: s.Version,
+			Text: "the version in force cannot be read, so waiting messages may lose their reader unnoticed"})
+		return nil, change, nil
 	}
-	fresh := p.accounts.StorelessAccounts()
-	if p.space.Provisioned() {
-		if err := p.space.restoreMemory(fresh...); err != nil {
-			return err
+	old, err := assess.NewVersion(replaced, topology, s.Name, s.Recorded.Replicas)
+	if err != nil {
+		return nil, change, err
+	}
+	next, err := assess.NewVersion(s.Contract, s.Topology, s.Name, s.Info.Replicas)
+	if err != nil {
+		return nil, change, err
+	}
+	return replaced, assess.Between(old, next), nil
+}
+
+// planStores compares the streams, buckets and durables with the servers. It does not ask the accounts in withoutStores.
+func planStores(s *Space, withoutStores []string, versions assess.Change) (*provision.Plan, error) {
+	if s.Provisioned() {
+		if err := s.restoreMemory(withoutStores...); err != nil {
+			return nil, err
 		}
 	}
-	p.space.session.Close()
-	p.space.session = p.observed().Open()
-	if p.plan, err = p.space.session.Plan(p.space.Env.Context, fresh); err != nil {
-		return p.space.explainRoom(err)
+	s.session.Close()
+	s.session = observedStores(s, versions).Open()
+	plan, err := s.session.Plan(s.Env.Context, withoutStores)
+	if err != nil {
+		return nil, explainRoom(s.Loaded, err)
 	}
-	return cmp.Or(p.space.noteMemory(p.plan, memoryOfSpace), p.refuseShortRetention(p.plan))
+	return plan, cmp.Or(noteMemory(s, plan, memoryOfSpace), refuseShortRetention(s.Loaded, plan, s.Env.Now()))
 }
 
-// observed is [Space.ForProvision] with what a plan needs to foresee refusals and harm.
-func (p *spacePlanner) observed() *provision.Space {
-	sp := p.space.Stores()
-	provision.SetCapacities(sp, p.space.Servers.Capacities())
-	sp.Servers = len(p.space.Servers.Examined())
-	if p.space.Servers.Dialer != nil {
-		sp.Observe = p.space.Servers.observe
+// observedStores returns [Space.Stores] with the facts about the servers that let a plan foresee refusals and harm.
+func observedStores(s *Space, versions assess.Change) *provision.Space {
+	sp := s.Stores()
+	provision.SetCapacities(sp, s.Servers.Capacities())
+	sp.Servers = len(s.Servers.Examined())
+	if s.Servers.Dialer != nil {
+		sp.Observe = s.Servers.observe
 	}
-	if p.versions.Edited && p.space.Servers.Broker != nil {
-		provision.SetCapacities(sp, capacityOf(p.space.Servers.Broker))
+	if versions.Edited && s.Servers.Broker != nil {
+		provision.SetCapacities(sp, capacityOf(s.Servers.Broker))
 	}
-	if p.versions.Edited {
-		sp.Earlier = sorted.Set(slice.Map(sorted.Values(p.versions.Old.Places()), func(at travel.Place) string { return at.Account }))
+	if versions.Edited {
+		sp.Earlier = sorted.Set(slice.Map(sorted.Values(versions.Old.Places()), func(at travel.Place) string { return at.Account }))
 	}
 	return sp
 }
 
-// planDirectory adds the steps that change only the directory and the system account, and puts all in their order.
-func (p *spacePlanner) planDirectory() error {
-	moved, err := p.space.copyOf().Actions()
+// planDirectory returns the steps that change only the directory and the system account.
+func planDirectory(s *Space) ([]provision.Action, *SystemEdit, error) {
+	moved, err := s.copyOf().Actions()
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	if p.system, err = p.space.SystemKeys(); err != nil {
-		return err
-	}
-	changed, err := p.contractActions()
+	system, err := s.SystemKeys()
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	missing := p.space.Request.Contract == "" && record.OrStored(p.space.Recorded).Contract != p.space.Recorded.Contract && p.space.Info.Contract == p.space.Recorded.Contract
-	if missing && !p.space.Request.Shared {
-		return record.ErrContractMoved(p.space.Recorded)
-	} else if missing {
-		fmt.Fprintf(p.space.Env.Notes, "cotalctl: note: %s is not there, so the space keeps its contract as it is; --contract names the one in this clone\n",
-			p.space.Info.Contract)
+	changed, err := contractActions(s)
+	if err != nil {
+		return nil, nil, err
 	}
-	p.plan.Actions = slices.Concat(p.space.joined, p.head, moved, p.system.Actions, changed, p.sharesActions(), p.plan.Actions)
-	return nil
+	keepsPath := s.Request.Contract == "" && s.Info.Contract == s.Recorded.Contract
+	sourceMissing := keepsPath && record.OrStored(s.Recorded).Contract != s.Recorded.Contract
+	if sourceMissing && !s.Request.Shared {
+		return nil, nil, record.ErrContractMoved(s.Recorded)
+	} else if sourceMissing {
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s is not there, so the space keeps its contract as it is; --contract names the one in this clone\n",
+			s.Info.Contract)
+	}
+	return slices.Concat(moved, system.Actions, changed, sharesActions(s)), system, nil
 }

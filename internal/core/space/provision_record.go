@@ -16,8 +16,15 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
+// wantedSpace is a request of provision space with the contract that it has loaded. Its methods derive the new space.yaml.
+type wantedSpace struct {
+	record.Loaded
+	Env     *Env
+	Request Request
+}
+
 // nextRecord returns the new content of space.yaml: old with the request merged in. It refuses to change the topology or a setting.
-func (s *Space) nextRecord(old record.Record) (keydir.SpaceInfo, error) {
+func (s wantedSpace) nextRecord(old record.Record) (keydir.SpaceInfo, error) {
 	info := keydir.SpaceInfo{Topology: s.Topology.Name, Settings: map[string]string{}, Replicas: max(1, old.Replicas), Scoped: old.Scoped,
 		Callout: old.Callout, Plane: old.Plane, LedgerFirst: old.LedgerFirst, Away: old.Away}
 	var err error
@@ -74,7 +81,7 @@ func (s *Space) WriteRecord() error {
 
 // sameContract refuses to switch a space to a contract of another name, which would strand its profiles and resources. A new edition, an
 // overlay, a declared successor or predecessor, or a new path is allowed. The old path may be gone, so it is read only if the record has no name.
-func (s *Space) sameContract(old record.Record) error {
+func (s wantedSpace) sameContract(old record.Record) error {
 	if old.Contract == "" || s.Request.Contract == "" {
 		return nil
 	}
@@ -106,7 +113,7 @@ func (s *Space) sameContract(old record.Record) error {
 }
 
 // keepsStores refuses a successor of the space's contract that would strand the messages of a store.
-func (s *Space) keepsStores(was *contract.Contract, placed *contract.Topology) error {
+func (s wantedSpace) keepsStores(was *contract.Contract, placed *contract.Topology) error {
 	stranded := s.StrandedStores(was, placed)
 	if len(stranded) == 0 {
 		return nil

@@ -4,20 +4,22 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 )
 
 // refuseShortRetention refuses an update that would keep fewer messages than an invariant of the contract requires. The audit reports
 // that too, but cannot bring the messages back.
-func (p *spacePlanner) refuseShortRetention(plan *provision.Plan) error {
-	for _, inv := range p.space.Contract.Invariants {
-		if inv.Severity != "error" || !inv.In(p.space.Topology.Name) {
+func refuseShortRetention(s record.Loaded, plan *provision.Plan, now time.Time) error {
+	for _, inv := range s.Contract.Invariants {
+		if inv.Severity != "error" || !inv.In(s.Topology.Name) {
 			continue
 		}
 		floors := map[string]any{}
@@ -26,17 +28,17 @@ func (p *spacePlanner) refuseShortRetention(plan *provision.Plan) error {
 		}
 		maps.Copy(floors, inv.Settings)
 		for _, id := range inv.On {
-			waived := slices.ContainsFunc(p.space.Contract.Waivers, func(w *contract.Waiver) bool {
-				return w.Code == inv.Code && w.About == id && !w.Expired(p.space.Env.Now())
+			waived := slices.ContainsFunc(s.Contract.Waivers, func(w *contract.Waiver) bool {
+				return w.Code == inv.Code && w.About == id && !w.Expired(now)
 			})
 			for _, key := range sorted.Keys(floors) {
 				required, stated := floors[key].(int64)
-				limit, _ := p.space.Contract.Resources[id].Config[key].(int64)
+				limit, _ := s.Contract.Resources[id].Config[key].(int64)
 				if !stated || !jsmodel.Stream.Of(key).Drops || !keepsLess(limit, required) || waived {
 					continue
 				}
 				why := fmt.Sprintf("%s would drop messages that invariant %s (%s) keeps: change the invariant too, if that is intended", key, inv.Code, inv.Pos)
-				if err := p.refuseUpdate(plan, id, key, why); err != nil {
+				if err := refuseUpdate(s, plan, id, key, why); err != nil {
 					return err
 				}
 			}
@@ -48,8 +50,8 @@ func (p *spacePlanner) refuseShortRetention(plan *provision.Plan) error {
 func keepsLess(limit, than int64) bool { return limit > 0 && (than <= 0 || limit < than) }
 
 // refuseUpdate refuses the action that lowers a limit of a store, if the plan has one.
-func (p *spacePlanner) refuseUpdate(plan *provision.Plan, store, key, why string) error {
-	scope, err := compile.NewScope(p.space.Contract, p.space.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: p.space.Name}})
+func refuseUpdate(s record.Loaded, plan *provision.Plan, store, key, why string) error {
+	scope, err := compile.NewScope(s.Contract, s.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.Name}})
 	if err != nil {
 		return err
 	}

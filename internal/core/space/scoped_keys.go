@@ -28,7 +28,7 @@ type ScopedRequest struct {
 }
 
 // ProvisionScoped plans to create a scoped key, or to update its template from the contract and the parameters.
-func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
+func ProvisionScoped(s *Space, r ScopedRequest) (*Change, error) {
 	profile, err := record.FindProfile(s.Contract, cmp.Or(r.Profile, r.Name))
 	if err != nil {
 		return nil, err
@@ -56,14 +56,14 @@ func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 		return nil, err
 	}
 	next := keydir.ScopedKey{Name: r.Name, Profile: profile.Name, Account: account, Params: record.StoredValues(in)}
-	if err := s.checkScoped(next, in.Pos); err != nil {
+	if err := checkScoped(s.Loaded, next, in.Pos); err != nil {
 		return nil, err
 	}
-	return s.provisionScoped(next)
+	return planScopedKey(s, next)
 }
 
 // checkScoped refuses a key whose template does not compile, or violates an invariant.
-func (s *Space) checkScoped(k keydir.ScopedKey, pos map[string]problem.Pos) error {
+func checkScoped(s record.Loaded, k keydir.ScopedKey, pos map[string]problem.Pos) error {
 	t, err := s.Template(k, pos)
 	if err != nil {
 		return record.NoTemplate(err)
@@ -71,14 +71,14 @@ func (s *Space) checkScoped(k keydir.ScopedKey, pos map[string]problem.Pos) erro
 	return credential.CheckTemplate(s.Contract, s.Topology, t, jwtplan.Fixed(k, s.Name, pos))
 }
 
-func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {
+func planScopedKey(s *Space, next keydir.ScopedKey) (*Change, error) {
 	old, had := s.Info.ScopedKey(next.Name)
 	if had && (old.Profile != next.Profile || old.Account != next.Account) {
 		return nil, exit.Refused(fmt.Errorf("scoped key %s cannot have profile %s in account %s: it has %s in %s", next.Name, next.Profile, next.Account,
 			old.Profile, old.Account),
 			"name another key, or remove this one: cotalctl deprovision scoped "+next.Name)
 	}
-	u := &AccountUpdate{Space: s, Edit: AccountEdit{scoped: next.Name, Keep: true}}
+	edit := AccountEdit{onlyScoped: next.Name, Keep: true}
 	keep := func() error { return nil }
 	made := provision.None
 	if usable, err := s.HasSeedOf(old); err != nil {
@@ -91,50 +91,52 @@ func (s *Space) provisionScoped(next keydir.ScopedKey) (*Change, error) {
 			return nil, err
 		}
 		if had {
-			u.Edit.Dropped = []string{old.Key} // the old key's seed was lost, or a killed run never stored it
+			edit.Dropped = []string{old.Key} // the old key's seed was lost, or a killed run never stored it
 		}
 		next.Key, made = public, provision.Create
 		keep = func() error { return s.Dir.KeepSigningKey(key) }
 	}
 	s.Info = s.Info.WithScoped(next.Name, &next)
-	return u.editScoped(next, made, keep)
+	return planScopedEdit(s, edit, next, made, keep)
 }
 
-// editScoped plans to bring the key's account in line with u.info. made is the action on the key, and seed stores or deletes its seed.
-func (u *AccountUpdate) editScoped(k keydir.ScopedKey, made string, seed func() error) (*Change, error) {
-	acc := AccountState{Name: k.Account, Spec: u.AccountSpec(k.Account)}
-	acc.Spec.MaxJWT = u.Servers.MaxPayload()
-	had, err := u.Dir.Account(u.Name, acc.Spec.Account)
+// planScopedEdit plans to bring the account of a scoped key in line with s.Info. keyAction says what happens to the key, and updateSeed
+// stores or deletes the key's seed.
+func planScopedEdit(s *Space, edit AccountEdit, k keydir.ScopedKey, keyAction string, updateSeed func() error) (*Change, error) {
+	spec := NewSpecBuilder(s.Env, s.Loaded, edit).Spec(k.Account)
+	spec.MaxJWT = s.Servers.MaxPayload()
+	stored, err := s.Account(k.Account)
 	if err != nil {
 		return nil, err
 	}
-	if err := u.Inspect(&acc); err != nil {
+	acc, err := InspectAccount(s, k.Account, spec)
+	if err != nil {
 		return nil, err
 	}
-	u.Accounts = []AccountState{acc}
-	actions := u.AccountActions(&acc)[:1]
-	key := provision.Action{Kind: provision.KindKey, Name: actions[0].Name + " scoped " + k.Name, Account: k.Account, Action: made}
-	if made != provision.Delete {
-		scope, err := u.ScopeOf(k)
+	account := acc.Action(s.Loaded)
+	key := provision.Action{Kind: provision.KindKey, Name: account.Name + " scoped " + k.Name, Account: k.Account, Action: keyAction}
+	if keyAction != provision.Delete {
+		scope, err := s.ScopeOf(k)
 		if err != nil {
 			return nil, err
 		}
-		key.Diff = scopeDiff(had.Claims, scope)
+		key.Diff = scopeDiff(stored.Claims, scope)
 	}
-	if made == provision.None && len(key.Diff) > 0 {
+	if keyAction == provision.None && len(key.Diff) > 0 {
 		key.Action = provision.Update
 	}
-	actions[0].Diff = slices.DeleteFunc(actions[0].Diff, func(line string) bool { return strings.HasPrefix(line, "signing_keys.") })
+	account.Diff = slices.DeleteFunc(account.Diff, func(line string) bool { return strings.HasPrefix(line, "signing_keys.") })
 	if acc.Change != keydir.None {
-		actions[0].Diff = append(actions[0].Diff, "signing keys: "+key.Action+" scoped "+k.Name)
+		account.Diff = append(account.Diff, "signing keys: "+key.Action+" scoped "+k.Name)
 	}
-	steps := []func() error{u.WriteRecord, seed, u.SyncAccounts}
-	if made == provision.Delete { // a killed removal can be repeated, and without its seed apply does not bring the key back
-		steps = []func() error{seed, u.SyncAccounts, u.WriteRecord}
+	push := NewAccountPlan(s, acc).Sync
+	steps := []func() error{s.WriteRecord, updateSeed, push}
+	if keyAction == provision.Delete { // a killed removal can be repeated, and without its seed apply does not bring the key back
+		steps = []func() error{updateSeed, push, s.WriteRecord}
 	}
-	plan := NewPlan(u.Name, append(actions, key)...)
-	return u.AccountChange(plan, func() error {
-		if err := u.LogFitness(plan); err != nil {
+	plan := NewPlan(s.Name, account, key)
+	return s.AccountChange(plan, func() error {
+		if err := s.LogFitness(plan); err != nil {
 			return err
 		}
 		return target.InTurn(steps...)
@@ -142,7 +144,7 @@ func (u *AccountUpdate) editScoped(k keydir.ScopedKey, made string, seed func() 
 }
 
 // DeprovisionScoped removes a scoped key, which disconnects its users.
-func (s *Space) DeprovisionScoped(name string) (*Change, error) {
+func DeprovisionScoped(s *Space, name string) (*Change, error) {
 	k, ok := s.Info.ScopedKey(name)
 	if !ok {
 		return nil, record.NoScoped(s.Info, s.Name, name)
@@ -151,23 +153,8 @@ func (s *Space) DeprovisionScoped(name string) (*Change, error) {
 		return nil, err
 	}
 	s.Info = s.Info.WithScoped(name, nil)
-	u := &AccountUpdate{Space: s, Edit: AccountEdit{Dropped: []string{k.Key}, Keep: true}}
-	return u.editScoped(k, provision.Delete, func() error { return s.Dir.DropSigningKey(k.Key) })
-}
-
-// scopes adds the record's scoped keys to the claims of their account.
-func (u *AccountUpdate) scopes(account string, claims *jwt.AccountClaims) error {
-	for _, k := range u.PartsOf(account).Scoped {
-		if u.Edit.scoped != "" && u.Edit.scoped != k.Name {
-			continue
-		}
-		scope, err := u.ScopeOf(k)
-		if err != nil {
-			return fmt.Errorf("scoped key %s: %w", k.Name, err)
-		}
-		claims.SigningKeys.AddScopedSigner(scope)
-	}
-	return nil
+	edit := AccountEdit{Dropped: []string{k.Key}, Keep: true}
+	return planScopedEdit(s, edit, k, provision.Delete, func() error { return s.Dir.DropSigningKey(k.Key) })
 }
 
 // scopeDiff returns plan lines for the permissions that a template gains and loses, and says if its users will be disconnected.

@@ -72,11 +72,6 @@ func (v *Servers) WithRemedy(err error) error {
 	return err
 }
 
-// SyncAccounts writes the space's accounts and server.conf, and brings the accounts into force.
-func (u *AccountUpdate) SyncAccounts() error {
-	return target.InTurn(u.EnsureAccounts, u.WriteConfig, u.Servers.PushAndVerify, u.Servers.CheckAdmitted)
-}
-
 // WriteConfig updates server.conf. It only raises limits, so it need not load the other spaces' contracts. That would be slow with many
 // spaces, and would fail if a contract has moved.
 func (s *Space) WriteConfig() error {

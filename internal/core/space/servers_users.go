@@ -15,7 +15,7 @@ import (
 )
 
 // ConnectedUsers returns the users that are connected to an account. An embedded broker has none.
-func (s *Space) ConnectedUsers(acc *keydir.Account) ([]keydir.Issued, error) {
+func ConnectedUsers(s *Space, acc *keydir.Account) ([]keydir.Issued, error) {
 	if s.Servers.Broker != nil {
 		return nil, nil
 	}

@@ -58,7 +58,7 @@ func (e *Env) signingKey(d *keydir.Dir, space, account string) (signingKey, erro
 }
 
 // Issue mints a credential in the profile's own account, without recording it.
-func (s *Space) Issue(profile string, in compile.Input) (*mint.Credential, error) {
+func Issue(s *Space, profile string, in compile.Input) (*mint.Credential, error) {
 	p, err := record.FindProfile(s.Contract, profile)
 	if err != nil {
 		return nil, err

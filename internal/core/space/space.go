@@ -29,24 +29,22 @@ type Space struct {
 	Servers  Servers
 	Recorded record.Record // space.yaml as it was read under the lock; Info is what the command wants it to be
 
-	Was   string           // the contract that the record named before this run; "" for a new space, and unless it is being provisioned
-	Spare map[string]int64 // how far a restore may raise each account's limits on storage; nil on a cluster, which takes any limit
-
 	ReleaseLock   func()
 	unlocked      bool               // the lock was released early, after the servers were recorded
 	newKeys       []nkeys.KeyPair    // new signing keys, which Close wipes
 	planned       *keydir.Agent      // stands in for that of dir, while dir is nil
 	texts         map[string][]byte  // the files of that version; only while it is being provisioned
-	joined        []provision.Action // what [Space.Join] has changed in the system account, or would
+	joined        []provision.Action // what [Join] has changed in the system account, or would
 	session       *provision.Session
 	accountWriter *accounts.Writer // see [Space.Writer]
+	declared      []string         // the contract's accounts, if useWithoutContract has replaced them with the directory's
 	checked       bool             // [Space.Conditions] has let the command begin
 	logged        bool             // the doctor's result is in the log
 	restored      bool             // restoreMemory has run
 }
 
 // Provisioned reports whether the space existed before this run.
-func (s *Space) Provisioned() bool { return s.Was != "" }
+func (s *Space) Provisioned() bool { return s.Recorded.Contract != "" }
 
 // newSigningKey generates a key that must be a file, whatever the directory says. It is wiped when the space is closed.
 func (s *Space) newSigningKey() (key nkeys.KeyPair, public string, err error) {
@@ -92,8 +90,8 @@ func (s *Space) resolve(recorded record.Record) (err error) {
 	if err := keydir.CheckCaseCollisions(s.Request.Dir, s.Name, s.Topology.Accounts[1:]...); err != nil {
 		return err
 	}
-	s.Was = recorded.Contract
-	if s.Info, err = s.nextRecord(recorded); err != nil || !filepath.IsAbs(s.Info.Contract) {
+	wanted := wantedSpace{s.Loaded, s.Env, s.Request}
+	if s.Info, err = wanted.nextRecord(recorded); err != nil || !filepath.IsAbs(s.Info.Contract) {
 		return err
 	}
 	var policy bool
@@ -113,7 +111,13 @@ func (s *Space) prepare() error {
 	if err := s.resolve(before); err != nil { // a wrong request must not make a directory
 		return err
 	}
-	if err := target.InTurn(s.rehearse, s.Join, s.OpenDir); err != nil {
+	if err := rehearse(s.Env, s.Request); err != nil {
+		return err
+	}
+	if s.joined, err = Join(s); err != nil {
+		return err
+	}
+	if err := s.OpenDir(); err != nil {
 		return err
 	}
 	if s.Dir == nil {

@@ -17,7 +17,7 @@ import (
 )
 
 // limits merges the requested limits into the recorded ones.
-func (s *Space) limits(old record.Record) (keydir.Limits, error) {
+func (s wantedSpace) limits(old record.Record) (keydir.Limits, error) {
 	asked := s.Request.Limits
 	if asked != (keydir.Limits{}) && (record.ManagedByApply(old) || !slices.ContainsFunc(sorted.Values(s.Contract.Resources), record.Adjustable)) {
 		return asked, exit.Usage(fmt.Errorf("contract %s has no stream with a configurable size and age", s.Contract.Name),
@@ -26,12 +26,12 @@ func (s *Space) limits(old record.Record) (keydir.Limits, error) {
 	return keydir.Limits{MaxBytes: cmp.Or(asked.MaxBytes, old.Limits.MaxBytes), MaxAge: cmp.Or(asked.MaxAge, old.Limits.MaxAge)}, nil
 }
 
-func (s *Space) canShare() bool {
+func (s wantedSpace) canShare() bool {
 	return slices.ContainsFunc(sorted.Values(s.Contract.Resources), record.Trimmed)
 }
 
 // shares reports whether the space has shares after the request. An existing space gets them only on request, because they can drop history.
-func (s *Space) shares(old record.Record) (bool, error) {
+func (s wantedSpace) shares(old record.Record) (bool, error) {
 	switch asked := s.Request.Shares; {
 	case asked != nil && !s.canShare():
 		return false, exit.Usage(fmt.Errorf("contract %s has no stream that senders share", s.Contract.Name), "leave out --shares")
@@ -42,24 +42,24 @@ func (s *Space) shares(old record.Record) (bool, error) {
 }
 
 // sharesActions plans to give an existing space its shares, or to take them away.
-func (p *spacePlanner) sharesActions() []provision.Action {
-	if !p.space.Provisioned() || p.space.Info.Shares == p.space.Recorded.Shares {
+func sharesActions(s *Space) []provision.Action {
+	if !s.Provisioned() || s.Info.Shares == s.Recorded.Shares {
 		return nil
 	}
 	bound := "1 GiB, or to an eighth of the servers' storage if that is less"
-	if p.space.Info.Limits.MaxBytes != 0 {
-		bound = textfmt.Size(p.space.Info.Limits.MaxBytes)
+	if s.Info.Limits.MaxBytes != 0 {
+		bound = textfmt.Size(s.Info.Limits.MaxBytes)
 	}
 	diff := []string{"off -> on", "the plane bounds each stream of messages to " + bound,
 		"it drops messages of the largest senders from a stream that is too large already; cotalctl status shows the sizes"}
-	if !p.space.Info.Shares {
+	if !s.Info.Shares {
 		diff = []string{"on -> off", "one member can fill the space"}
 	}
 	return []provision.Action{{Kind: provision.KindConfig, Name: "shares", Action: provision.Update, Diff: diff}}
 }
 
 // explainRoom adds the size that the space reserves to a broker's refusal for lack of room, if --max-bytes changes that size.
-func (s *Space) explainRoom(err error) error {
+func explainRoom(s record.Loaded, err error) error {
 	unserved := errors.Is(err, nats.ErrNoResponders) // a server that starts without room leaves JetStream off for some accounts
 	if !provision.NoRoom(err) && !unserved || s.Contract == nil {
 		return err

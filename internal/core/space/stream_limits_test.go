@@ -38,7 +38,7 @@ func TestNoRoomNamesTheSizeAndTheFlag(t *testing.T) {
 	}{{0, "8GiB"}, {500 << 20, "500MiB"}} {
 		req.Limits.MaxBytes = c.maxBytes
 		prepared := natstest.Must(Open(env, req, ToProvision))(t)
-		err := natstest.Must(prepared.Provision())(t).Apply()
+		err := natstest.Must(Provision(prepared))(t).Apply()
 		prepared.Close()
 		coded, _ := errors.AsType[*exit.Error](err)
 		if codeOf(t, err) != exit.CodeFailed || !provision.NoRoom(err) || !strings.Contains(err.Error(), "space main reserves "+c.size) ||

@@ -124,7 +124,7 @@ func MintSystem(e *Env, orders map[string]credential.Order) SystemMinter {
 
 // AddPlaneCreds makes the system credentials of a space with a plane that the directory lacks. A directory has only those of the contract
 // that it was made for, and no backup has any. The files get a throwaway signer first; the renewal then signs them for the servers.
-func (s *Space) AddPlaneCreds() error {
+func AddPlaneCreds(s *Space) error {
 	present, err := s.Dir.ListCreds("")
 	if err != nil || !s.Info.Plane {
 		return err

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -28,14 +29,15 @@ type SystemEdit struct {
 	tokens   []string             // the servers' JWTs
 	Versions []*jwt.AccountClaims // the directory's claims, then the servers'
 	seeds    []nkeys.KeyPair      // new keys to store
+	space    *Space
 }
 
 // EditSystem starts an edit from the system account of the directory and of the servers.
 func (s *Space) EditSystem() (e *SystemEdit, err error) {
 	if s.Dir == nil { // a plan for a directory that does not exist yet
-		return &SystemEdit{next: jwt.NewAccountClaims("SYS"), Versions: []*jwt.AccountClaims{{}}}, nil
+		return &SystemEdit{space: s, next: jwt.NewAccountClaims("SYS"), Versions: []*jwt.AccountClaims{{}}}, nil
 	}
-	e = &SystemEdit{Versions: []*jwt.AccountClaims{s.Dir.SystemClaims()}}
+	e = &SystemEdit{space: s, Versions: []*jwt.AccountClaims{s.Dir.SystemClaims()}}
 	if s.Dir.Guest() { // the servers' JWT is the operator's business
 		e.next = s.Dir.SystemClaims()
 		return e, nil
@@ -56,8 +58,9 @@ func (s *Space) EditSystem() (e *SystemEdit, err error) {
 	return e, nil
 }
 
-// CheckSystem refuses to change a key of the system account if a server has a newer JWT with other keys or settings. Those are not merged.
-func (s *Space) CheckSystem(e *SystemEdit) error {
+// Check refuses to change a key of the system account if a server has a newer JWT with other keys or settings. Those are not merged.
+func (e *SystemEdit) Check() error {
+	s := e.space
 	if len(e.Actions) > 0 && s.Dir != nil && s.Dir.SystemAhead(e.tokens) {
 		return exit.Refused(fmt.Errorf("a server holds a newer JWT of the system account %s than this directory", e.next.Subject),
 			"use the directory that changed it, or replace it with cotalctl rotate system")
@@ -65,8 +68,9 @@ func (s *Space) CheckSystem(e *SystemEdit) error {
 	return nil
 }
 
-// WriteSystem stores the keys of an edit, unless the directory has them.
-func (s *Space) StoreSystemKeys(e *SystemEdit) error {
+// Store writes the keys of the edit to the directory, unless the directory has them already.
+func (e *SystemEdit) Store() error {
+	s := e.space
 	prefix := record.SystemRole(s.Name, "")
 	next := keydir.ScopesByRole(e.next, prefix)
 	if reflect.DeepEqual(next, keydir.ScopesByRole(e.Versions[0], prefix)) {
@@ -95,12 +99,9 @@ func (s *Space) StoreSystemKeys(e *SystemEdit) error {
 	return s.WriteConfig()
 }
 
-// ApplySystem writes an edit, and returns once every server has it.
-func (s *Space) ApplySystem(e *SystemEdit) error {
-	if err := s.StoreSystemKeys(e); err != nil {
-		return err
-	}
-	return s.Servers.pushAndVerifySystem()
+// Apply stores the edit, and returns once every server has it.
+func (e *SystemEdit) Apply() error {
+	return target.InTurn(e.Store, e.space.Servers.pushAndVerifySystem)
 }
 
 // SystemKeys plans one scoped key for each of a policy's profiles in the system account, and the removal of the space's other system keys.
@@ -124,7 +125,7 @@ func (s *Space) SystemKeys(rekeyed ...string) (*SystemEdit, error) {
 	for _, p := range sorted.Values(s.Contract.Profiles) {
 		if record.HasSystemKey(s.Contract, s.Topology, p) {
 			delete(gone, record.SystemRole(s.Name, p.Name))
-			if err := s.planSystemKey(e, p, slices.Contains(rekeyed, p.Name)); err != nil {
+			if err := e.planKey(p, slices.Contains(rekeyed, p.Name)); err != nil {
 				return nil, err
 			}
 		}
@@ -132,14 +133,15 @@ func (s *Space) SystemKeys(rekeyed ...string) (*SystemEdit, error) {
 	for _, role := range sorted.Keys(gone) {
 		e.Actions = append(e.Actions, SystemKeyAction(role, provision.Delete, "the users of the key are disconnected"))
 	}
-	if err := s.CheckSystem(e); err != nil {
+	if err := e.Check(); err != nil {
 		return nil, err
 	}
-	return e, s.PlanSystemPush(e, nil)
+	return e, e.PlanPush(nil)
 }
 
-// PlanSystemPush adds an action if a convergence would push the system account, with more revocations, and no action says so yet.
-func (s *Space) PlanSystemPush(e *SystemEdit, more jwt.RevocationList) error {
+// PlanPush adds the revocations in more to the edit. It adds an action if the system account then needs a push, and no action says so yet.
+func (e *SystemEdit) PlanPush(more jwt.RevocationList) error {
+	s := e.space
 	if s.Dir == nil {
 		return nil
 	}
@@ -166,7 +168,9 @@ func (s *Space) PlanSystemPush(e *SystemEdit, more jwt.RevocationList) error {
 	return err
 }
 
-func (s *Space) planSystemKey(e *SystemEdit, p *contract.Profile, rekey bool) error {
+// planKey adds the scoped key of a profile to the edit. The key is new if rekey is set or if the old seed is lost.
+func (e *SystemEdit) planKey(p *contract.Profile, rekey bool) error {
+	s := e.space
 	if p.Bearer() || p.Leaf() {
 		return exit.Refused(&problem.Problem{Pos: p.Pos, What: "profile " + p.Name + ": the system account does not accept MQTT clients or leaf nodes",
 			Hint: "remove them from connection_types, or use another account"}, "")

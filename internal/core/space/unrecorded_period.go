@@ -12,14 +12,14 @@ import (
 )
 
 // BeginUnrecordedPeriod records that the directory does not know what was issued since a time.
-func (s *Space) BeginUnrecordedPeriod(since time.Time) error {
+func BeginUnrecordedPeriod(s *Space, since time.Time) error {
 	now, longest := s.Env.Now(), time.Duration(0)
 	for _, p := range s.Contract.Profiles {
 		if !record.MintedWithDirectory(s.Contract, s.Topology, p) {
 			longest = max(longest, p.Lifetime.Max, p.Lifetime.Default)
 		}
 	}
-	return s.editGap(func(g *keydir.Gap) {
+	return editUnrecordedPeriod(s, func(g *keydir.Gap) {
 		if !g.Open(now) || since.Unix() < g.From {
 			g.From = since.Unix()
 		}
@@ -28,13 +28,13 @@ func (s *Space) BeginUnrecordedPeriod(since time.Time) error {
 	})
 }
 
-func (s *Space) editGap(change func(*keydir.Gap)) error {
+func editUnrecordedPeriod(s *Space, change func(*keydir.Gap)) error {
 	return s.Update(func(accounts.Locked) error { return s.Dir.EditGap(s.Name, change) })
 }
 
 // EndUnrecordedPeriod follows the revocation of all users in the space's accounts. A policy's users in the system account end with their keys, because
 // "*" would revoke the directory's own credentials there.
-func (s *Space) EndUnrecordedPeriod(secretsToo bool) error {
+func EndUnrecordedPeriod(s *Space, secretsToo bool) error {
 	if err := s.Update(func(accounts.Locked) error { return s.Dir.BeginIssued(s.Name) }); err != nil {
 		return err
 	}
@@ -51,14 +51,14 @@ func (s *Space) EndUnrecordedPeriod(secretsToo bool) error {
 			e.Actions = append(e.Actions, SystemKeyAction(role, provision.Delete))
 		}
 	}
-	if err := s.CheckSystem(e); err != nil {
+	if err := e.Check(); err != nil {
 		return err
-	} else if err := s.ApplySystem(e); err != nil {
+	} else if err := e.Apply(); err != nil {
 		return err
 	} else if len(e.Actions) > 0 {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the policy's keys in the system account are removed: apply the policy, and mint their users again")
 	}
-	return s.editGap(func(g *keydir.Gap) {
+	return editUnrecordedPeriod(s, func(g *keydir.Gap) {
 		if *g = (keydir.Gap{Ended: g.Ended}); secretsToo {
 			g.Ended = s.Env.Now().Unix()
 		}

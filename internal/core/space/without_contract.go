@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
@@ -23,7 +24,7 @@ func (s *Space) checkAccountsDeclared() error {
 	}
 	unmade := slices.DeleteFunc(slices.Clone(s.Topology.Accounts[1:]), func(name string) bool { return slices.Contains(stored, name) })
 	missed := slices.DeleteFunc(stored, func(id string) bool { return declared[id] })
-	if s.ManagedByApply() { // see [Rollout.keepAccounts]
+	if s.ManagedByApply() { // apply keeps the accounts that a policy has dropped
 		s.KeepEmpty(missed)
 		missed = nil
 	}
@@ -63,8 +64,37 @@ func (s *Space) useWithoutContract(cause error) error {
 			return exit.Failed(err, "fix the contract of the space")
 		}
 	}
-	s.Contract, s.Topology, s.WithoutContract = c, t, true
+	if s.Topology != nil {
+		s.declared = s.Topology.Accounts
+	}
+	s.Contract = c
+	s.Topology = t
+	s.WithoutContract = true
 	reason, _, _ := strings.Cut(cause.Error(), "\n")
 	fmt.Fprintf(s.Env.Notes, "cotalctl: note: the contract of space %s cannot be loaded, so nothing else in its accounts changes: %s\n", s.Name, reason)
 	return nil
+}
+
+// ChosenAccounts returns the accounts that a command acts on: the named account, or all for "".
+func (s *Space) ChosenAccounts(account string) ([]string, error) {
+	declared := s.Topology.Accounts
+	if s.declared != nil {
+		declared = s.declared
+	}
+	unknown := func(name string) bool { return !slices.Contains(s.Topology.Accounts, name) }
+	switch {
+	case account == "":
+		return s.Topology.Accounts, nil
+	case account == contract.SystemAccount:
+		return nil, exit.Usage(fmt.Errorf("--account %q is not an account of a space", account), "its key is replaced with cotalctl rotate system")
+	case account == declared[0] && unknown(account) && !slices.ContainsFunc(declared[1:], unknown):
+		// The directory stores the first account as "". It has all others of the contract by name, so this one must be the first.
+		return s.Topology.Accounts[:1], nil
+	case s.WithoutContract && unknown(account):
+		return nil, exit.Usage(fmt.Errorf("--account %q cannot be resolved until the contract loads", account), "leave it out")
+	case unknown(account):
+		return nil, exit.Usage(fmt.Errorf("--account must be one of %s, not %q", strings.Join(s.Topology.Accounts, ", "), account),
+			source.Suggest(account, s.Topology.Accounts))
+	}
+	return []string{account}, nil
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/space"
@@ -36,7 +36,7 @@ func Adopt(s *space.Space) (*space.Change, error) {
 	if !errors.Is(outdated, keydir.ErrSuperseded) {
 		return s.AccountChange(space.NewPlan(s.Name), s.Servers.PushAndVerify), outdated
 	}
-	u, since := &space.AccountUpdate{Space: s, Edit: space.AccountEdit{Adopt: true}}, s.Env.Now()
+	since := s.Env.Now()
 	var actions []provision.Action
 	var gone []string
 	for _, name := range s.Topology.Accounts {
@@ -52,48 +52,55 @@ func Adopt(s *space.Space) (*space.Change, error) {
 		}
 		actions = append(actions, action)
 	}
-	return s.AccountChange(space.NewPlan(s.Name, actions...), func() error { return adopt(u, since, gone) }), nil
+	return s.AccountChange(space.NewPlan(s.Name, actions...), func() error { return adopt(s, since, gone) }), nil
 }
 
-// adopt raises the revisions last, so that the directory is still stale after a kill.
-func adopt(u *space.AccountUpdate, since time.Time, gone []string) error {
-	if err := u.BeginUnrecordedPeriod(since); err != nil {
+// adopt raises the revisions last, so that the directory is still superseded after a kill. gone are the signing keys that the servers lack.
+func adopt(s *space.Space, since time.Time, gone []string) error {
+	if err := space.BeginUnrecordedPeriod(s, since); err != nil {
 		return err
 	}
-	for _, name := range u.Topology.Accounts {
-		if err := replaceGone(u, name, gone); err != nil {
+	specs := space.NewSpecBuilder(s.Env, s.Loaded, space.AccountEdit{Adopt: true})
+	for _, name := range s.Topology.Accounts {
+		if err := replaceGone(s, specs, name, gone); err != nil {
 			return err
 		}
 	}
-	u.Edit.Dropped = gone
-	u.Info.Scoped = slices.DeleteFunc(slices.Clone(u.Info.Scoped), func(k keydir.ScopedKey) bool { return slices.Contains(gone, k.Key) })
-	return target.InTurn(u.WriteRecord, u.InspectAccounts, u.SyncAccounts)
+	s.Info.Scoped = slice.Filter(s.Info.Scoped, func(k keydir.ScopedKey) bool { return !slices.Contains(gone, k.Key) })
+	if err := s.WriteRecord(); err != nil {
+		return err
+	}
+	accountPlan, err := space.PlanAccounts(s, space.AccountEdit{Adopt: true, Dropped: gone})
+	if err != nil {
+		return err
+	}
+	return accountPlan.Sync()
 }
 
 // replaceGone rotates an account's signing key, in the directory only, until none of its unscoped keys is in gone.
-func replaceGone(u *space.AccountUpdate, name string, gone []string) error {
+func replaceGone(s *space.Space, specs *space.SpecBuilder, name string, gone []string) error {
 	for {
-		account, err := u.Account(name)
+		account, err := s.Account(name)
 		if err != nil {
 			return err
 		}
-		rotation, err := u.Dir.Rotation(u.Name, account.Account)
+		rotation, err := s.Dir.Rotation(s.Name, account.Account)
 		if err != nil {
 			return err
 		}
 		if old := cmp.Or(rotation, &keydir.Rotation{}).Old; !slices.Contains(gone, account.Signing) && !slices.Contains(gone, old) {
 			return nil
 		}
-		spec := u.AccountSpec(name)
-		if spec.Rotation, err = u.Dir.BeginRotation(spec); err != nil {
+		spec := specs.Spec(name)
+		if spec.Rotation, err = s.Dir.BeginRotation(spec.AccountSpec); err != nil {
 			return err
 		}
 		for _, spec.DropOld = range []bool{false, true} {
-			if err := u.Ensure(spec); err != nil {
+			if err := space.WriteAccounts(s, spec); err != nil {
 				return err
 			}
 		}
-		if err := u.Dir.EndRotation(u.Name, spec.Account); err != nil {
+		if err := s.Dir.EndRotation(s.Name, spec.Account); err != nil {
 			return err
 		}
 	}

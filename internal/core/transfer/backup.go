@@ -104,7 +104,9 @@ func takeStreams(s *space.Space, w *backup.Writer) (Inventory, error) {
 		*stream, err = c.Take(ctx, stream.Name, part)
 		return cmp.Or(err, part.Close())
 	}
-	err = s.WhileUnlocked(func() error { return inRounds(s, streams, snapshot.Reading(), backupRound, take) })
+	err = s.WhileUnlocked(func() error {
+		return inRounds(s, access{subjects: snapshot.Reading(), streams: streams}, backupRound, take)
+	})
 	if snapshot.Gone(err) {
 		return nil, exit.Failed(err, "it was deleted meanwhile: run it again")
 	}

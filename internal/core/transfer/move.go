@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -28,27 +29,32 @@ func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]str
 	to.PlanOnly, to.Away = true, true
 	there := space.NewSpace(s.Env, to.Request, space.ToRestore).WithContract(s.Name, s.Info, s.Contract, s.Topology)
 	defer there.Close()
-	i := &importer{space: there, want: to, contents: contents{bundle, streams}, progress: new(keydir.Restoring)}
-	if rec, err := record.Read(to.Dir, s.Name); err != nil {
+	rec, err := record.Read(to.Dir, s.Name)
+	if err != nil {
 		return nil, err
-	} else if rec.Contract != "" {
-		i.progress.Before = &rec.SpaceInfo // the space exists there, so its streams have already reserved storage
 	}
-	twins := func() error {
-		return keydir.CheckRestoredCaseCollisions(i.space.Dir, i.space.Name, sorted.Keys(bundle.Accounts))
+	progress := &keydir.Restoring{}
+	if rec.Contract != "" {
+		progress.Before = &rec.SpaceInfo // the space exists there, so its streams have already reserved storage
 	}
-	unserved := func() error {
-		sameBroker := slices.ContainsFunc(sorted.Keys(ServerNames(s)), func(id string) bool { return ServerNames(there)[id] != "" })
-		if i.progress.Before != nil || sameBroker { // the move drops an old copy, and refuses the other case
-			return nil
+	there.Info.Replicas = cmp.Or(to.Replicas, there.Info.Replicas)
+	if streams, err = adaptStreams(there, to, streams); err != nil {
+		return nil, err
+	}
+	i := &importer{space: there, want: to, contents: contents{bundle, streams}, progress: progress}
+	if err := target.InTurn(there.OpenDir, i.checkNames, i.connect, i.checkPushes); err != nil {
+		return nil, err
+	}
+	sameBroker := slices.ContainsFunc(sorted.Keys(ServerNames(s)), func(id string) bool { return ServerNames(there)[id] != "" })
+	if progress.Before == nil && !sameBroker { // the move itself drops an old copy, and refuses the same broker
+		if err := i.checkAccounts(); err != nil {
+			return nil, err
 		}
-		return i.checkAccounts()
 	}
-	if err := target.InTurn(i.setReplicas, i.dropPlacements, i.space.OpenDir, twins, i.checkOwners, i.checkSentinel, i.connect, i.checkPushes,
-		unserved, i.checkServers, i.checkSystemKeys); err != nil {
+	if _, err := i.checkServers(); err != nil {
 		return nil, err
 	}
-	return ServerNames(there), nil
+	return ServerNames(there), i.checkSystemKeys()
 }
 
 // Drop deletes the streams, keys and files of a space that is marked Away. Its accounts stay on the servers, closed. It may be repeated.

@@ -20,14 +20,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// apply runs the steps of a restore. Each step can be repeated, and i.note records the finished ones.
+// apply runs the steps of a restore. Each step can be repeated, and i.progress records the finished ones.
 func (i *importer) apply() error {
 	steps := []func() error{i.mark, i.unpack, i.clear, func() error { return i.space.WhileUnlocked(i.fill) }}
 	if i.progress.Stage >= keydir.RestoreProven {
 		keepFlags := func() error { return i.saveProgress(i.progress.Stage) }
 		steps = []func() error{keepFlags, i.refill}
 	}
-	if err := target.InTurn(steps...); err != nil || i.want.StayShut {
+	if err := target.InTurn(steps...); err != nil || i.want.StayBlocked {
 		return err
 	}
 	err := target.InTurn(i.settleCredentials, i.repeatRevocations, func() error { return Unblock(i.space) })
@@ -69,9 +69,9 @@ func (i *importer) mark() error {
 	case i.progress.Keep:
 		i.space.Info = *i.progress.Before
 	case isOwn:
-		i.space.Info.Contract, err = i.copyContract(own, folder)
+		i.space.Info.Contract, err = copyContract(i.Bundle, own, folder)
 	case record.ManagedByApply(record.Record{SpaceInfo: i.space.Info, Space: i.space.Name}):
-		_, err = i.copyContract(filepath.Base(i.space.Info.Contract), folder)
+		_, err = copyContract(i.Bundle, filepath.Base(i.space.Info.Contract), folder)
 	}
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func (i *importer) clear() error {
 }
 
 func deleteStreams(s *space.Space, cutOff bool, chosen func(account, name string) bool) error {
-	return eachAccount(s, snapshot.Deleting(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+	return eachAccount(s, access{subjects: snapshot.Deleting()}, func(a *keydir.Account, c *snapshot.Client) error {
 		names, err := c.Names(s.Env.Context)
 		if err != nil {
 			return err
@@ -147,7 +147,8 @@ func (i *importer) fill() error {
 	done := slices.Clone(i.progress.Done)
 	proven := i.progress.Stage >= keydir.RestoreProven // clients may have changed those since
 	var mu sync.Mutex
-	err := inRounds(i.space, i.Streams, snapshot.Restoring(), restoreRound, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
+	wanted := access{snapshot.Restoring(), i.Streams, i.spare}
+	err := inRounds(i.space, wanted, restoreRound, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
 		if slices.Contains(done, name) {
 			if proven {
 				return nil
@@ -203,14 +204,17 @@ func beginOpening(s *space.Space, note *keydir.Restoring) error {
 	if err := s.Dir.NoteRestoring(s.Name, note); err != nil {
 		return err
 	}
-	if err := target.InTurn(s.AddPlaneCreds, s.RestoreAdmin); err != nil || note.Keep {
+	if err := space.AddPlaneCreds(s); err != nil {
+		return err
+	}
+	if err := space.RestoreAdmin(s); err != nil || note.Keep {
 		return err
 	}
 	system, err := s.SystemKeys()
 	if err != nil {
 		return err
 	}
-	return s.ApplySystem(system)
+	return system.Apply()
 }
 
 // ErrNoImport says that a space has no unfinished import.

@@ -86,14 +86,13 @@ func (i *importer) checkSystemKeys() error {
 				"afterwards, mint them again\n", p.Name)
 		}
 	}
-	return i.space.CheckSystem(e)
+	return e.Check()
 }
 
 // noteCallout names the service that a directory's machine may have taken with it.
-func (i *importer) noteCallout() error {
+func (i *importer) noteCallout() {
 	if i.space.Info.Callout && !i.space.Info.Plane && (i.progress.Before == nil || i.isCopy()) {
 		fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: logins to space %s need cotalctl callout serve; if its keys.json is lost, "+
 			"first run cotalctl callout provision --rotate\n", i.space.Name)
 	}
-	return nil
 }

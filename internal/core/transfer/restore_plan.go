@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -32,61 +33,71 @@ func (i *importer) claims() map[string]*jwt.AccountClaims {
 	return out
 }
 
-// checkDirectory fails if the space's name or an account key belongs to another space. It also finds where an earlier run stopped.
-func (i *importer) checkDirectory() error {
-	i.progress = &keydir.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored"), EndCredentials: i.want.EndCredentials}
-	if i.space.Dir == nil {
-		return nil
+// checkDirectory fails if the space's name or an account key belongs to another space. It returns the progress of the restore, which is
+// that of an earlier run if there is one. resumed says that the earlier run has touched the streams.
+func (i *importer) checkDirectory() (progress *keydir.Restoring, resumed bool, err error) {
+	s := i.space
+	fresh := keydir.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored"), EndCredentials: i.want.EndCredentials}
+	if s.Dir == nil {
+		return &fresh, false, nil
 	}
+	if err := i.checkNames(); err != nil {
+		return nil, false, err
+	}
+	earlier, err := s.Dir.Restoring(s.Name)
+	if err != nil {
+		return nil, false, err
+	}
+	if earlier != nil {
+		progress, err = i.resume(*earlier, fresh)
+		return progress, earlier.Stage >= keydir.RestoreStreams, err
+	}
+	rec, err := record.Read(s.Request.Dir, s.Name)
+	if away := rec.Here(); err == nil && away != nil && !i.want.Away {
+		return nil, false, exit.Refused(errors.Unwrap(away),
+			"finish or undo an interrupted move; if the space has moved and its new broker is lost, try the backup in a new directory, "+
+				"then delete the old copy here with cotalctl space move "+s.Name+" --drop, and restore again")
+	}
+	if err != nil || rec.Contract == "" {
+		return &fresh, false, err
+	}
+	fresh.Before = &rec.SpaceInfo
+	progress, err = i.withWinner(fresh)
+	return progress, false, err
+}
+
+// checkNames fails if another space of the directory has a name, an account key or the default_sentinel that the backup needs.
+func (i *importer) checkNames() error {
 	if err := keydir.CheckRestoredCaseCollisions(i.space.Dir, i.space.Name, sorted.Keys(i.Bundle.Accounts)); err != nil {
 		return err
 	}
-	if err := i.checkOwners(); err != nil {
-		return err
-	}
-	if err := i.checkSentinel(); err != nil {
-		return err
-	}
-	earlier, err := i.space.Dir.Restoring(i.space.Name)
-	if err != nil {
-		return err
-	}
-	if earlier != nil {
-		return i.resume(earlier)
-	}
-	rec, err := record.Read(i.space.Request.Dir, i.space.Name)
-	if away := rec.Here(); err == nil && away != nil && !i.want.Away {
-		return exit.Refused(errors.Unwrap(away), "finish or undo an interrupted move; if the space has moved and its new broker is lost, try the backup "+
-			"in a new directory, then delete the old copy here with cotalctl space move "+i.space.Name+" --drop, and restore again")
-	}
-	if err != nil || rec.Contract == "" {
-		return err
-	}
-	i.progress.Before = &rec.SpaceInfo
-	return i.chooseWinner()
+	return target.InTurn(i.checkOwners, i.checkSentinel)
 }
 
-// resume continues an unfinished restore. With a different backup it starts over, unless clients may have been admitted.
-func (i *importer) resume(earlier *keydir.Restoring) error {
-	other := earlier.Backup != i.progress.Backup
+// resume returns the progress with which an unfinished restore continues. fresh is the progress that this run would begin with. With
+// another backup the restore starts over, unless clients may have been admitted.
+func (i *importer) resume(earlier, fresh keydir.Restoring) (*keydir.Restoring, error) {
+	s := i.space
+	otherBackup := earlier.Backup != fresh.Backup
 	switch {
-	case earlier.Mark != i.progress.Mark:
-		return record.Record{keydir.SpaceInfo{Away: earlier.Mark}, i.space.Request.Dir, i.space.Name}.Here()
-	case other && earlier.Stage == keydir.RestoreOpening:
-		return exit.Refused(fmt.Errorf("space %s was restored from backup %s, and may be in use", i.space.Name, earlier.Backup),
+	case earlier.Mark != fresh.Mark:
+		return nil, record.Record{SpaceInfo: keydir.SpaceInfo{Away: earlier.Mark}, Dir: s.Request.Dir, Space: s.Name}.Here()
+	case otherBackup && earlier.Stage == keydir.RestoreOpening:
+		return nil, exit.Refused(fmt.Errorf("space %s was restored from backup %s, and may be in use", s.Name, earlier.Backup),
 			"run it again with that backup, to open the rest of its accounts")
-	case other:
-		earlier.Backup, earlier.Done, earlier.Stage = i.progress.Backup, nil, min(earlier.Stage, keydir.RestoreStreams)
+	case otherBackup:
+		earlier.Backup = fresh.Backup
+		earlier.Done = nil
+		earlier.Stage = min(earlier.Stage, keydir.RestoreStreams)
 	}
-	if earlier.EndCredentials && !i.want.EndCredentials {
-		fmt.Fprintln(i.space.Env.Notes, "cotalctl: note: the unfinished restore had --end-credentials, so this run ends them")
+	if earlier.EndCredentials && !fresh.EndCredentials {
+		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the unfinished restore had --end-credentials, so this run ends them")
 	}
-	earlier.EndCredentials = earlier.EndCredentials || i.want.EndCredentials
-	i.progress, i.resumed = earlier, earlier.Stage >= keydir.RestoreStreams
-	if other && earlier.Keep { // otherwise the directory's version is gone already
-		return i.chooseWinner()
+	earlier.EndCredentials = earlier.EndCredentials || fresh.EndCredentials
+	if otherBackup && earlier.Keep { // otherwise the directory's version is gone already
+		return i.withWinner(earlier)
 	}
-	return nil
+	return &earlier, nil
 }
 
 // checkOwners fails if the directory has one of the backup's accounts elsewhere, or another one in its place.
@@ -186,7 +197,7 @@ func (i *importer) restoredBefore() bool {
 	if id, err := i.space.Dir.RestoredFrom(i.space.Name); err != nil || id != i.progress.Backup {
 		return false
 	}
-	return eachAccount(i.space, snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+	return eachAccount(i.space, access{subjects: snapshot.Reading()}, func(a *keydir.Account, c *snapshot.Client) error {
 		for _, want := range i.Streams[a.Name] {
 			if want.Settings().Storage == "memory" {
 				continue
@@ -199,14 +210,14 @@ func (i *importer) restoredBefore() bool {
 	}) == nil
 }
 
-// checkServers fails if the servers cannot read the snapshots, are too few, or lack room.
-func (i *importer) checkServers() error {
+// checkServers fails if the servers cannot read the snapshots, are too few, or lack room. It returns [importer.spare].
+func (i *importer) checkServers() (spare map[string]int64, err error) {
 	if i.space.Dir == nil {
-		return nil
+		return nil, nil
 	}
 	found, err := i.askServers("their free storage", nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	streams := slices.Concat(slices.Collect(maps.Values(i.Streams))...)
 	slices.SortFunc(streams, func(a, b snapshot.Stream) int {
@@ -216,14 +227,14 @@ func (i *importer) checkServers() error {
 	for _, answer := range found.Varz.Answers {
 		for _, stream := range streams {
 			if err := stream.ReadBy(answer.Server.Version); err != nil {
-				return exit.Refused(err, "upgrade the servers")
+				return nil, exit.Refused(err, "upgrade the servers")
 			}
 		}
 		if answer.Data != nil && answer.Data.JetStream != nil {
 			js := answer.Data.JetStream
 			if answer.Server.Cluster == "" {
-				if err := i.checkLimits(js); err != nil {
-					return err
+				if spare, err = i.checkLimits(js); err != nil {
+					return nil, err
 				}
 			}
 			free["file"] = append(free["file"], space.Room(js.MaxStore, js.Store, js.ReservedStore))
@@ -231,12 +242,12 @@ func (i *importer) checkServers() error {
 		}
 	}
 	if err := i.checkClients(found, streams); err != nil {
-		return err
+		return nil, err
 	}
 	if i.resumed { // some streams already use their room; the server rejects one that does not fit
-		return nil
+		return spare, nil
 	}
-	return cmp.Or(place(streams, free, i.progress.Before == nil), checkFit(streams, space.CapacitiesOf(found)))
+	return spare, cmp.Or(place(streams, free, i.progress.Before == nil), checkFit(streams, space.CapacitiesOf(found)))
 }
 
 // checkPushes fails if the servers could not get the accounts.
@@ -320,7 +331,8 @@ func place(streams []snapshot.Stream, free map[string][]int64, reserve bool) err
 	return nil
 }
 
-func (i *importer) plan() *provision.Plan {
+// steps returns one plan line for each account and each stream.
+func (i *importer) steps() *provision.Plan {
 	var actions []provision.Action
 	for _, a := range i.backup.Manifest.Accounts {
 		action := provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Create}

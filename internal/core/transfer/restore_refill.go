@@ -43,7 +43,7 @@ func (i *importer) refill() error {
 
 // lostParts returns those whose stream must be restored again.
 func (i *importer) lostParts() (lost []string, err error) {
-	err = eachAccount(i.space, snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+	err = eachAccount(i.space, access{subjects: snapshot.Reading()}, func(a *keydir.Account, c *snapshot.Client) error {
 		names, err := c.Names(i.space.Env.Context)
 		for n := 0; err == nil && n < len(i.Streams[a.Name]); n++ {
 			want := i.Streams[a.Name][n]

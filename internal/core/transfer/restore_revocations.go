@@ -57,7 +57,7 @@ func (i *importer) revokeEntries(account string, entries []keydir.KVRevocation) 
 	if err != nil {
 		return err
 	}
-	c, err := streamsOf(i.space, a, snapshot.Editing(), nil)
+	c, err := streamsOf(i.space, a, access{subjects: snapshot.Editing()})
 	if err != nil {
 		return err
 	}
@@ -84,14 +84,14 @@ func (i *importer) settleCredentials() error {
 		if i.progress.Keep && !i.progress.Partial && !i.space.Info.Plane {
 			return nil
 		}
-		return i.space.BeginUnrecordedPeriod(i.backup.Manifest.Began)
+		return space.BeginUnrecordedPeriod(i.space, i.backup.Manifest.Began)
 	}
 	now := i.space.Env.Now()
-	specs := slice.Map(i.space.Topology.Accounts, func(name string) keydir.AccountSpec {
-		return keydir.AccountSpec{Space: i.space.Name, Account: keydir.AccountID(i.space.Topology.Accounts, name), Now: now, Keep: true,
-			Claims: func(c *jwt.AccountClaims) { c.RevokeAt(jwt.All, now) }}
+	specs := slice.Map(i.space.Topology.Accounts, func(name string) space.Spec {
+		return space.Spec{AccountSpec: keydir.AccountSpec{Space: i.space.Name, Account: keydir.AccountID(i.space.Topology.Accounts, name),
+			Now: now, Keep: true, Claims: func(c *jwt.AccountClaims) { c.RevokeAt(jwt.All, now) }}}
 	})
-	if err := (&space.AccountUpdate{Space: i.space}).Ensure(specs...); err != nil {
+	if err := space.WriteAccounts(i.space, specs...); err != nil {
 		return err
 	}
 	issued, err := i.space.Dir.Issued(i.space.Name, now)
@@ -107,5 +107,5 @@ func (i *importer) settleCredentials() error {
 	if i.space.Info.Callout && !i.space.Info.Plane {
 		fmt.Fprintln(i.space.Env.Notes, "cotalctl: note: the callout admits nobody until you run cotalctl callout provision, and restart it")
 	}
-	return i.space.EndUnrecordedPeriod(true)
+	return space.EndUnrecordedPeriod(i.space, true)
 }

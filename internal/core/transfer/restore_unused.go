@@ -32,7 +32,7 @@ func refuseMessages(stream string, count uint64) error {
 
 // checkEmpty asks each account itself.
 func (i *importer) checkEmpty() error {
-	return eachAccount(i.space, snapshot.Reading(), nil, func(_ *keydir.Account, c *snapshot.Client) error {
+	return eachAccount(i.space, access{subjects: snapshot.Reading()}, func(_ *keydir.Account, c *snapshot.Client) error {
 		names, err := c.Names(i.space.Env.Context)
 		for _, name := range names {
 			stream, err := c.Info(i.space.Env.Context, name)

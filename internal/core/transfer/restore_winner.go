@@ -20,12 +20,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// chooseWinner decides whose accounts and policy come into force, if the directory has the space: its own, or those of the backup.
-func (i *importer) chooseWinner() error {
+// withWinner decides whose accounts and policy apply after the restore, if the directory has the space already. It returns progress with
+// Keep set if the directory wins over the backup, and with Partial set if the directory may lack records of credentials.
+func (i *importer) withWinner(progress keydir.Restoring) (*keydir.Restoring, error) {
 	now := i.space.Env.Now()
 	l, err := keydir.Compare(i.space.Dir, i.space.Name, i.Bundle, now)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	sameText := l.Own.SameText(i.Bundle)
 	log, _ := changelog.Read(record.Folder(i.space.Dir, i.space.Name)) // it has what could be read
@@ -34,15 +35,15 @@ func (i *importer) chooseWinner() error {
 	ahead := l.Ahead || laterText
 	switch {
 	case ahead && l.Behind:
-		err = i.chooseOfTwo(l.Own, laterText)
+		progress.Keep, err = i.chooseOfTwo(l.Own, laterText)
 	case ahead || l.Behind:
-		i.progress.Keep = ahead
+		progress.Keep = ahead
 	default:
-		i.progress.Keep = !l.Lacks && (sameText || !l.Copy)
+		progress.Keep = !l.Lacks && (sameText || !l.Copy)
 	}
 	switch {
 	case err != nil:
-	case !i.progress.Keep:
+	case !progress.Keep:
 		i.noteUnsigned("backup", i.Bundle, l.Own)
 	case l.Behind || l.Lacks:
 		i.noteUnsigned("directory", l.Own, i.Bundle)
@@ -53,8 +54,8 @@ func (i *importer) chooseWinner() error {
 		fmt.Fprintln(i.space.Env.Notes, "cotalctl: warning: this backup does not say which directory has made it; if that was another one, "+
 			"its later credentials are not on record here, and revoke NAME misses them")
 	}
-	i.progress.Partial = i.progress.Partial || l.Behind || l.Lacks || mayBeCopy
-	return cmp.Or(err, l.Own.CheckJoin(i.Bundle, now))
+	progress.Partial = progress.Partial || l.Behind || l.Lacks || mayBeCopy
+	return &progress, cmp.Or(err, l.Own.CheckJoin(i.Bundle, now))
 }
 
 // noteMissed names the users whom a copy has revoked without knowing all their keys. The log does not say whether a file or a name was meant.
@@ -92,25 +93,25 @@ func (i *importer) editedSinceBackup(log *changelog.Log) bool {
 	return false
 }
 
-// chooseOfTwo is for a copy that was changed although it was out of date. The later text leads, unless that side would lose an account of
-// the backup, or trust a key that the other has removed.
-func (i *importer) chooseOfTwo(own *keydir.Bundle, laterText bool) error {
+// chooseOfTwo decides between a directory and a backup that each have changes which the other lacks. The side with the later policy wins,
+// unless it lacks an account of the backup, or trusts a key that the other side has removed.
+func (i *importer) chooseOfTwo(own *keydir.Bundle, laterText bool) (directoryWins bool, err error) {
 	both := fmt.Sprintf("%s and the backup each have changes of space %s that the other lacks", show.Path(i.space.Request.Dir), i.space.Name)
 	lacksAccount := slices.ContainsFunc(sorted.Keys(i.Bundle.Accounts), func(id string) bool { return own.Accounts[id] == "" })
-	canLead := !lacksAccount && own.Revives(i.Bundle) == ""
+	canWin := !lacksAccount && own.Revives(i.Bundle) == ""
 	revived := i.Bundle.Revives(own)
-	if !canLead && revived != "" {
-		return exit.Refused(fmt.Errorf("%s, and the backup would bring back the signing key %s", both, revived),
+	if !canWin && revived != "" {
+		return false, exit.Refused(fmt.Errorf("%s, and the backup would bring back the signing key %s", both, revived),
 			"restore into an unchanged copy or a new directory, and repeat your changes there")
 	}
-	i.progress.Keep = canLead && (laterText || revived != "")
+	directoryWins = canWin && (laterText || revived != "")
 	whose := "backup"
-	if i.progress.Keep {
+	if directoryWins {
 		whose = "directory"
 	}
 	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: %s; the permissions of the %s come into force, so afterwards apply your current policy or contract\n",
 		both, whose)
-	return nil
+	return directoryWins, nil
 }
 
 // noteUnsigned names the holders whose credentials work only on the side that does not lead.
@@ -124,46 +125,50 @@ func (i *importer) noteUnsigned(whose string, leader, other *keydir.Bundle) {
 	}
 }
 
-// followWinner goes on with the directory's policy or contract, if that leads and is another one. A stream gets its longer max_age at once,
-// because the server would delete messages by the old one before any other command could run.
-func (i *importer) followWinner() error {
-	if !i.progress.Keep {
-		return nil
+// withOwnContract returns the space with the directory's policy or contract, which has won over the backup's. own is the directory's
+// space.yaml. The returned streams have that contract's max_age where it is longer, because the server would delete messages by the
+// backup's max_age before any other command could run.
+func (i *importer) withOwnContract(own keydir.SpaceInfo) (record.Loaded, Inventory, error) {
+	env := i.space.Env
+	s := i.space.Loaded
+	rec := record.Record{SpaceInfo: own, Dir: i.space.Request.Dir, Space: s.Name}
+	lineage, err := keydir.Compare(s.Dir, s.Name, i.Bundle, env.Now())
+	if err != nil || lineage.Own.SameText(i.Bundle) && own.Limits == i.Bundle.Info.Limits {
+		return s, i.Streams, err
 	}
-	l, err := keydir.Compare(i.space.Dir, i.space.Name, i.Bundle, i.space.Env.Now())
-	own := record.Record{*i.progress.Before, i.space.Request.Dir, i.space.Name}
-	if err != nil || l.Own.SameText(i.Bundle) && own.Limits == i.Bundle.Info.Limits {
-		return err
+	if s.Contract, s.Topology, _, err = space.LoadProvisioned(env, record.Choice{}, rec); err != nil {
+		return s, nil, err
 	}
-	if i.space.Contract, i.space.Topology, _, err = space.LoadProvisioned(i.space.Env, record.Choice{}, own); err != nil {
-		return err
-	}
-	declared, err := resources.Declare(record.Limited(i.space.Contract, own.SpaceInfo), i.space.Topology, i.space.Name, 1)
+	declared, err := resources.Declare(record.Limited(s.Contract, own), s.Topology, s.Name, 1)
 	if err != nil {
-		return err
+		return s, nil, err
+	}
+	longer := Inventory{}
+	for account, streams := range i.Streams {
+		longer[account] = slices.Clone(streams)
 	}
 	claims := i.claims()
 	for _, want := range declared.Streams {
-		account := claims[keydir.AccountID(i.space.Topology.Accounts, want.Account)]
+		account := claims[keydir.AccountID(s.Topology.Accounts, want.Account)]
 		if account == nil || !want.Update {
 			continue
 		}
-		streams := i.Streams[account.Name]
-		if at := slices.IndexFunc(streams, func(s snapshot.Stream) bool { return s.Name == want.Name }); at >= 0 {
+		streams := longer[account.Name]
+		if at := slices.IndexFunc(streams, func(stream snapshot.Stream) bool { return stream.Name == want.Name }); at >= 0 {
 			err = cmp.Or(err, snapshot.KeepFor(&streams[at], time.Duration(resources.Number(want.Config["max_age"]))))
 		}
 	}
-	command := "provision space " + i.space.Name
-	if record.ManagedByApply(own) {
-		command = "apply " + i.space.Name + " --stored"
+	command := "provision space " + s.Name
+	if record.ManagedByApply(rec) {
+		command = "apply " + s.Name + " --stored"
 	}
-	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: space %s has changed since the backup, so streams and consumers may be missing or have old settings; "+
-		"afterwards, run cotalctl %s with your usual flags\n", i.space.Name, command)
-	return err
+	fmt.Fprintf(env.Notes, "cotalctl: warning: space %s has changed since the backup, so streams and consumers may be missing or have old settings; "+
+		"afterwards, run cotalctl %s with your usual flags\n", s.Name, command)
+	return s, longer, err
 }
 
 // noteExpired names the streams from which the servers will delete messages as soon as they are restored.
-func (i *importer) noteExpired() error {
+func (i *importer) noteExpired() {
 	var names []string
 	for _, s := range slices.Concat(sorted.Values(i.Streams)...) {
 		age := s.Settings().MaxAge
@@ -174,5 +179,4 @@ func (i *importer) noteExpired() error {
 	if len(names) > 0 {
 		fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: messages of %s have passed their max_age by now, and are not kept\n", apply.Names(names))
 	}
-	return nil
 }

@@ -48,7 +48,7 @@ func (i Inventory) In(got Inventory) error {
 // ReadInventory reads the state of every stream and durable. It also works after [Block].
 func ReadInventory(s *space.Space) (Inventory, error) {
 	out := Inventory{}
-	return out, eachAccount(s, snapshot.Reading(), nil, func(a *keydir.Account, c *snapshot.Client) error {
+	return out, eachAccount(s, access{subjects: snapshot.Reading()}, func(a *keydir.Account, c *snapshot.Client) error {
 		names, err := c.Names(s.Env.Context)
 		if err != nil {
 			return err
@@ -62,9 +62,15 @@ func ReadInventory(s *space.Space) (Inventory, error) {
 	})
 }
 
-// eachAccount calls do for each account that has JetStream, in turn. The connection may publish to the given subjects, and its credential
-// lasts long enough to transfer streams.
-func eachAccount(s *space.Space, subjects []string, streams Inventory, do func(*keydir.Account, *snapshot.Client) error) error {
+// access describes the connections that a backup or a restore needs.
+type access struct {
+	subjects []string         // what a connection may publish to
+	streams  Inventory        // what it transfers; its credential lasts long enough for these streams
+	spare    map[string]int64 // see [importer.spare]
+}
+
+// eachAccount connects to each account that has JetStream, one after the other, and calls do.
+func eachAccount(s *space.Space, wanted access, do func(*keydir.Account, *snapshot.Client) error) error {
 	own, err := s.Writer().InOrder()
 	if err != nil {
 		return err
@@ -73,7 +79,7 @@ func eachAccount(s *space.Space, subjects []string, streams Inventory, do func(*
 		if !a.Claims.Limits.IsJSEnabled() || s.Info.Callout && a.Account == keydir.CalloutAccount {
 			continue
 		}
-		c, err := streamsOf(s, a, subjects, streams[a.Name])
+		c, err := streamsOf(s, a, wanted)
 		if err == nil {
 			err = do(a, c)
 			c.Conn.Close()
@@ -100,16 +106,16 @@ func atOnce(s *space.Space, n int, do func(ctx context.Context, i int) error) er
 }
 
 // inRounds calls do for every stream, in ascending order of round. Streams of the same round and account run concurrently.
-func inRounds(s *space.Space, streams Inventory, subjects []string, round func(snapshot.Stream) int,
+func inRounds(s *space.Space, wanted access, round func(snapshot.Stream) int,
 	do func(ctx context.Context, c *snapshot.Client, part string, stream *snapshot.Stream) error,
 ) error {
 	rounds := map[int]bool{}
-	for _, stream := range slices.Concat(slices.Collect(maps.Values(streams))...) {
+	for _, stream := range slices.Concat(slices.Collect(maps.Values(wanted.streams))...) {
 		rounds[round(stream)] = true
 	}
 	for _, now := range slices.Sorted(maps.Keys(rounds)) {
-		err := eachAccount(s, subjects, streams, func(a *keydir.Account, c *snapshot.Client) error {
-			own := streams[a.Name]
+		err := eachAccount(s, wanted, func(a *keydir.Account, c *snapshot.Client) error {
+			own := wanted.streams[a.Name]
 			return atOnce(s, len(own), func(ctx context.Context, i int) error {
 				if round(own[i]) != now {
 					return nil
@@ -131,11 +137,10 @@ const (
 	slowLink    = 50
 )
 
-// streamsOf connects to an account's JetStream, whether the account is open or shut. The credential may publish only to subjects. The
-// caller closes the connection.
-func streamsOf(s *space.Space, a *keydir.Account, subjects []string, streams []snapshot.Stream) (*snapshot.Client, error) {
+// streamsOf connects to an account's JetStream, whether the account is open or shut. The caller closes the connection.
+func streamsOf(s *space.Space, a *keydir.Account, wanted access) (*snapshot.Client, error) {
 	var work time.Duration
-	for _, stream := range streams {
+	for _, stream := range wanted.streams[a.Name] {
 		work += stream.Work()
 	}
 	held, err := s.Servers.JWTsOf(a.Public)
@@ -155,7 +160,7 @@ func streamsOf(s *space.Space, a *keydir.Account, subjects []string, streams []s
 	var key nkeys.KeyPair
 	if slices.ContainsFunc(held, keydir.BlocksConnections) {
 		client.Prefix = importPrefix
-		key, err = pushRestoreAccount(s, a, held, streams, subjects, time.Unix(c.Expires, 0))
+		key, err = pushRestoreAccount(s, a, held, wanted, time.Unix(c.Expires, 0))
 	} else {
 		c.IssuerAccount, now = a.Public, time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0)
 		key, _, err = s.Dir.SigningKey(s.Name, a.Account)
@@ -164,7 +169,7 @@ func streamsOf(s *space.Space, a *keydir.Account, subjects []string, streams []s
 		return nil, err
 	}
 	defer key.Wipe()
-	for _, subject := range subjects {
+	for _, subject := range wanted.subjects {
 		if subject != snapshot.Chunks {
 			subject = client.Prefix + subject
 		}
@@ -181,19 +186,20 @@ func streamsOf(s *space.Space, a *keydir.Account, subjects []string, streams []s
 
 // pushRestoreAccount pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
 // If subjects has [snapshot.Chunks], a gets room for the streams. If it has [snapshot.Entries], a also exports its key-value subjects.
-func pushRestoreAccount(s *space.Space, a *keydir.Account, held []string, streams []snapshot.Stream, subjects []string, until time.Time) (nkeys.KeyPair, error) {
+func pushRestoreAccount(s *space.Space, a *keydir.Account, held []string, wanted access, until time.Time) (nkeys.KeyPair, error) {
 	p := exportImport
-	if slices.Contains(subjects, snapshot.Entries) {
+	if slices.Contains(wanted.subjects, snapshot.Entries) {
 		p.Services = append(slices.Clip(p.Services), snapshot.Entries)
 		if err := pushBlocked(s, a.JWT, held, p, nil); err != nil {
 			return nil, err
 		}
 	}
 	key, err := s.Writer().PushRestoreAccount(s.Env.Context, a, p, importPrefix, until, s.Env.Rand)
-	if err != nil || !slices.Contains(subjects, snapshot.Chunks) {
+	if err != nil || !slices.Contains(wanted.subjects, snapshot.Chunks) {
 		return key, s.Servers.WithRemedy(err)
 	}
-	p.Disk, p.Memory = roomFor(s, a, streams, contract.LimitDisk), roomFor(s, a, streams, contract.LimitMemory)
+	p.Disk = roomFor(a, wanted, contract.LimitDisk)
+	p.Memory = roomFor(a, wanted, contract.LimitMemory)
 	if err := pushBlocked(s, a.JWT, held, p, key); err != nil {
 		key.Wipe()
 		return nil, err

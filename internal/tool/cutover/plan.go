@@ -188,7 +188,7 @@ func (p *planner) planStores() error {
 		return err
 	}
 	defer s.Close()
-	change, err := s.Provision()
+	change, err := space.Provision(s)
 	if err != nil {
 		return err
 	}

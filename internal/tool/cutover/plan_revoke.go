@@ -76,7 +76,7 @@ func (p *planner) verify(accounts []*keydir.Account) error {
 	defer s.Close()
 	p.check.State = Done
 	for _, account := range accounts {
-		e, err := s.Enforced(account.Public)
+		e, err := space.ReadEnforced(s, account.Public)
 		if err != nil {
 			return err
 		}

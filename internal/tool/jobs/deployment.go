@@ -231,16 +231,16 @@ func (r recorded) wouldLoop() bool {
 
 // Provisioning plans provision space, with the same record and check as for a policy.
 func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, error) {
-	from := s.Source()
+	from := space.SourceOf(s)
 	if from == nil {
-		return s.Provision()
+		return space.Provision(s)
 	}
 	record, err := from.Records.Deployment()
 	if err != nil {
 		return nil, err
 	}
 	checkout := state.Checkout{File: from.Path, Text: from.Policy, Texts: from.Texts, Same: from.InForce, Replace: c.Replace}
-	checkout.Undoes = func(func(string) []byte) bool { return s.DiffersFromStored() }
+	checkout.Undoes = func(func(string) []byte) bool { return space.DiffersFromStored(s) }
 	var doubt string
 	record.Commit, doubt, err = checkout.Follow(env.Context, record.Commit)
 	if err != nil && CodeOf(err) == exit.CodeFindings {
@@ -249,7 +249,7 @@ func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, er
 	if err := unlessPlanned(err, c.PlanOnly, env.Notes); err != nil {
 		return nil, err
 	}
-	change, err := s.Provision()
+	change, err := space.Provision(s)
 	if err != nil || record.Commit.ID == "" {
 		return change, err
 	}

@@ -82,7 +82,7 @@ func (m *Move) refill() error {
 }
 
 func (m *Move) restore(r *backup.Reader) error {
-	change, unlock, err := transfer.Import(m.env, transfer.ImportRequest{Request: m.To, Unplaced: m.Unplaced, Mark: movingFrom(m.From.Dir), StayShut: true}, r)
+	change, unlock, err := transfer.Import(m.env, transfer.ImportRequest{Request: m.To, Unplaced: m.Unplaced, Mark: movingFrom(m.From.Dir), StayBlocked: true}, r)
 	if err != nil {
 		return err
 	}

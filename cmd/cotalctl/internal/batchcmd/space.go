@@ -94,7 +94,7 @@ func (r *batchRun) holders(lines []*batchLine) {
 		} else if err := open(); err != nil {
 			r.finish(l, false, err)
 		} else {
-			change, err := opened.ProvisionHolder(l.cmd.(holderCmd).lifecycle, l.params)
+			change, err := space.ProvisionHolder(opened, l.cmd.(holderCmd).lifecycle, l.params)
 			changed, err := r.carryOut(l, change, err)
 			r.finish(l, changed, err)
 		}

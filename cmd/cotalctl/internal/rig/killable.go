@@ -79,13 +79,17 @@ func (k *killer) run(a *app.App, op, dir string) error {
 	principal, endpoint := record.Params{Set: PrincipalSet}, record.Params{Params: []string{ServeFile}}
 	change := map[string]func(*space.Space) (*space.Change, error){
 		"scoped": func(s *space.Space) (*space.Change, error) {
-			return s.ProvisionScoped(space.ScopedRequest{Name: "agent", Params: record.Params{Set: []string{"reads=mediated"}}})
+			return space.ProvisionScoped(s, space.ScopedRequest{Name: "agent", Params: record.Params{Set: []string{"reads=mediated"}}})
 		},
-		"deprovision-scoped":   func(s *space.Space) (*space.Change, error) { return s.DeprovisionScoped("agent") },
-		"principal":            func(s *space.Space) (*space.Change, error) { return s.ProvisionHolder(record.Principal, principal) },
-		"deprovision":          func(s *space.Space) (*space.Change, error) { return s.RemoveHolder(record.Principal, principal) },
-		"endpoint":             func(s *space.Space) (*space.Change, error) { return s.ProvisionHolder(record.Endpoint, endpoint) },
-		"deprovision-endpoint": func(s *space.Space) (*space.Change, error) { return s.RemoveHolder(record.Endpoint, endpoint) },
+		"deprovision-scoped": func(s *space.Space) (*space.Change, error) { return space.DeprovisionScoped(s, "agent") },
+		"principal": func(s *space.Space) (*space.Change, error) {
+			return space.ProvisionHolder(s, record.Principal, principal)
+		},
+		"deprovision": func(s *space.Space) (*space.Change, error) { return space.RemoveHolder(s, record.Principal, principal) },
+		"endpoint": func(s *space.Space) (*space.Change, error) {
+			return space.ProvisionHolder(s, record.Endpoint, endpoint)
+		},
+		"deprovision-endpoint": func(s *space.Space) (*space.Change, error) { return space.RemoveHolder(s, record.Endpoint, endpoint) },
 		"add-key":              func(s *space.Space) (*space.Change, error) { return rotate.AddKey(s, "") },
 		"remove-key":           func(s *space.Space) (*space.Change, error) { return rotate.RemoveOldKey(s, "", false, noneDelivered) },
 		"rotate-system":        rotate.System,
@@ -111,7 +115,7 @@ func (k *killer) space(env *space.Env, req space.Request) error {
 		return err
 	}
 	defer s.Close()
-	change, err := s.Provision()
+	change, err := space.Provision(s)
 	if err != nil {
 		return err
 	}

@@ -104,7 +104,7 @@ func (s TransferSite) Settled() {
 	req.PlanOnly = true
 	prepared := cotaltest.Must(space.Open(s.Env(), req, space.ToProvision))(s.T)
 	defer prepared.Close()
-	for _, a := range cotaltest.Must(prepared.Provision())(s.T).Plan.Actions {
+	for _, a := range cotaltest.Must(space.Provision(prepared))(s.T).Plan.Actions {
 		if a.Action != "none" {
 			s.T.Errorf("provisioning would %s %s %s: %q", a.Action, a.Kind, a.Name, a.Diff)
 		}

@@ -17,22 +17,21 @@ import (
 )
 
 // planAccounts compares the accounts with the servers' copies.
-func (r *Rollout) planAccounts() error {
-	s := r.s
-	if err := s.InspectAccounts(); err != nil {
-		return err
+func (r *Rollout) planAccounts(edit space.AccountEdit) (*space.AccountPlan, error) {
+	s := r.space
+	accountPlan, err := space.PlanAccounts(s, edit)
+	if err != nil {
+		return nil, err
 	}
-	if err := s.CatchUp(s.Servers.PushAndVerify); err != nil { // only what is on record: the plan is not confirmed yet
-		return err
+	if accountPlan, err = accountPlan.CatchUp(s.Servers.PushAndVerify); err != nil { // only what is on record: the plan is not confirmed yet
+		return nil, err
 	}
-	for i := range s.Accounts {
-		acc := &s.Accounts[i]
+	for _, acc := range accountPlan.Accounts {
 		if acc.Stored == nil || !s.Provisioned() {
 			continue
 		}
-		held := r.heldClaims(acc)
-		if err := r.planScopes(acc, held); err != nil {
-			return err
+		if err := r.planScopes(acc, r.serverClaims(acc)); err != nil {
+			return nil, err
 		}
 		label := s.AccountLabel(acc.Name)
 		if warning := keydir.RevocationsWarning(s.Dir, acc.Stored, acc.Spec.MaxJWT); warning != "" {
@@ -44,30 +43,31 @@ func (r *Rollout) planAccounts() error {
 		if acc.NotPushed && len(rest) > 0 {
 			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(rest))
 		} else if (acc.Change != keydir.None || acc.NotPushed) && !r.plan.Pending() {
-			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(s.AccountActions(acc)[0].Diff))
+			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(acc.Action(s.Loaded).Diff))
 		}
 		if slices.ContainsFunc(acc.Kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {
 			r.plan.Warn(apply.Note, apply.KindAccount, label, "another program added a signing key; it is kept, and the policy does not restrict its users")
 		}
 	}
-	return nil
+	return accountPlan, nil
 }
 
 // planSystem plans the keys of the profiles in the system account.
-func (r *Rollout) planSystem() (err error) {
+func (r *Rollout) planSystem() (*space.SystemEdit, error) {
 	usersOf := func(profile string) []keydir.Issued {
-		return r.planner.Credentials(func(i keydir.Issued) bool { return i.Profile == profile && r.s.SignedBySystemKey(i) })
+		return r.planner.Credentials(func(i keydir.Issued) bool { return i.Profile == profile && r.space.SignedBySystemKey(i) })
 	}
 	var rekeyed []string
-	for _, p := range apply.Profiles(r.s.Contract) {
-		if record.HasSystemKey(r.s.Contract, r.s.Topology, p) && r.planner.Revived(p.Name, usersOf(p.Name)) != "" {
+	for _, p := range apply.Profiles(r.space.Contract) {
+		if record.HasSystemKey(r.space.Contract, r.space.Topology, p) && r.planner.Revived(p.Name, usersOf(p.Name)) != "" {
 			rekeyed = append(rekeyed, p.Name)
 		}
 	}
-	if r.system, err = r.s.SystemKeys(rekeyed...); err != nil {
-		return err
+	system, err := r.space.SystemKeys(rekeyed...)
+	if err != nil {
+		return nil, err
 	}
-	for _, a := range r.system.Actions {
+	for _, a := range system.Actions {
 		if a.Kind == provision.KindAccount {
 			r.plan.Warn(apply.Repair, apply.KindAccount, a.Name, "a server has another version of the system account, so it needs a push")
 			continue
@@ -79,15 +79,15 @@ func (r *Rollout) planSystem() (err error) {
 		if users := usersOf(name); a.Action != provision.Update {
 			r.planner.Reissue(users, true, "the profile gets another signing key")
 			r.plan.Logins.Ended = append(r.plan.Logins.Ended, slice.Map(users, changelog.LoginOf)...)
-		} else if added := apply.NewParams(r.old, r.s.Contract, name); added != "" {
+		} else if added := apply.NewParams(r.old, r.space.Contract, name); added != "" {
 			r.planner.Reissue(users, false, "the profile has the new parameter "+added)
 		}
 	}
-	return nil
+	return system, nil
 }
 
-// heldClaims decodes the servers' JWTs of an account, and warns where they differ from the directory's.
-func (r *Rollout) heldClaims(acc *space.AccountState) []*jwt.AccountClaims {
+// serverClaims decodes the servers' JWTs of an account, and warns where they differ from the directory's.
+func (r *Rollout) serverClaims(acc space.AccountState) []*jwt.AccountClaims {
 	var out []*jwt.AccountClaims
 	for _, token := range acc.Spec.Held {
 		claims, err := jwt.DecodeAccountClaims(token)
@@ -95,11 +95,11 @@ func (r *Rollout) heldClaims(acc *space.AccountState) []*jwt.AccountClaims {
 			out = append(out, claims)
 		}
 		if err != nil || claims.IssuedAt < acc.Stored.Claims.IssuedAt {
-			r.plan.Warn(apply.Repair, apply.KindAccount, r.s.AccountLabel(acc.Name),
+			r.plan.Warn(apply.Repair, apply.KindAccount, r.space.AccountLabel(acc.Name),
 				"a server does not have the policy as last applied, so the account needs a push")
 			continue
 		}
-		for _, k := range r.s.PartsOf(acc.Name).Scoped {
+		for _, k := range acc.Scoped {
 			r.planner.NoteDrift(k.Profile, jwtplan.ScopeIn(acc.Stored.Claims, k.Key), jwtplan.ScopeIn(claims, k.Key))
 		}
 	}
@@ -107,29 +107,29 @@ func (r *Rollout) heldClaims(acc *space.AccountState) []*jwt.AccountClaims {
 }
 
 // planScopes finds the keys whose scope changes, and counts their connected users.
-func (r *Rollout) planScopes(acc *space.AccountState, held []*jwt.AccountClaims) error {
+func (r *Rollout) planScopes(acc space.AccountState, onServers []*jwt.AccountClaims) error {
 	changed := map[string]string{} // profiles, by key
 	scopes := map[string]jwtplan.Rescoped{}
-	for _, k := range r.s.PartsOf(acc.Name).Scoped {
+	for _, k := range acc.Scoped {
 		had := jwtplan.ScopeIn(acc.Stored.Claims, k.Key)
 		if had == nil {
 			continue
 		}
-		next, err := r.s.ScopeOf(k)
+		next, err := r.space.ScopeOf(k)
 		if err != nil {
 			return err
 		}
 		r.planner.NoteScope(k.Profile, had, next)
-		for _, claims := range held {
+		for _, claims := range onServers {
 			if inForce := jwtplan.ScopeIn(claims, k.Key); len(jwtplan.ScopeEdits(next, inForce)) > 0 {
 				changed[k.Key] = k.Profile
 				scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: inForce, Has: next}
 			}
 		}
 	}
-	r.planner.NoteSubscriptions(r.s.Servers.Set.Links(), r.s.AccountLabel(acc.Name), acc.Stored.Claims, scopes)
-	if len(r.s.Servers.Examined()) == 0 {
+	r.planner.NoteSubscriptions(r.space.Servers.Set.Links(), r.space.AccountLabel(acc.Name), acc.Stored.Claims, scopes)
+	if len(r.space.Servers.Examined()) == 0 {
 		return nil
 	}
-	return r.planner.NoteConnected(changed, func() ([]keydir.Issued, error) { return r.s.ConnectedUsers(acc.Stored) })
+	return r.planner.NoteConnected(changed, func() ([]keydir.Issued, error) { return space.ConnectedUsers(r.space, acc.Stored) })
 }

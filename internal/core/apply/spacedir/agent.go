@@ -11,20 +11,19 @@ import (
 )
 
 // checkSigner refuses a new account that the operator's key cannot sign. The other accounts were checked by their true size.
-func (r *Rollout) checkSigner() error {
-	s := r.s
-	if !slices.ContainsFunc(s.Accounts, func(acc space.AccountState) bool { return acc.Change == keydir.Create }) {
+func checkSigner(s *space.Space, all []space.AccountState) error {
+	if !slices.ContainsFunc(all, func(acc space.AccountState) bool { return acc.Change == keydir.Create }) {
 		return nil
 	}
 	sizes, err := jwtplan.Sizes(s.Contract)
 	if err != nil {
 		return err
 	}
-	for _, acc := range s.Accounts {
+	for _, acc := range all {
 		if acc.Change != keydir.Create {
 			continue
 		}
-		if err := checkNewSize(s.Space, s.AccountLabel(acc.Name), sizes[acc.Name]); err != nil {
+		if err := checkNewSize(s, s.AccountLabel(acc.Name), sizes[acc.Name]); err != nil {
 			return err
 		}
 	}

@@ -39,17 +39,19 @@ func (t Target) Home() string { return record.Home(t.Dir) }
 
 // Rollout is the plan of a policy for a directory, which stays locked until Close.
 type Rollout struct {
-	plan    *apply.Plan
+	space   *space.Space
 	req     target.Request
 	state   target.State
-	s       *space.AccountUpdate
 	old     *contract.Contract // the policy as last applied; nil if there is none
-	planner *jwtplan.Planner
-	newKeys []nkeys.KeyPair
-	system  *space.SystemEdit
-	stores  *target.Stores
-	gap     keydir.Gap
-	revoked map[string]bool // the credentials of listed users that were revoked by hand before the plan
+	planner *jwtplan.Planner   // decides about profiles and users
+	plan    *apply.Plan        // collects the lines that the user sees
+
+	// What Apply carries out. Only [Rollout.planAll] sets these fields.
+	newKeys       []nkeys.KeyPair
+	revokedBefore map[string]bool // by [minted.ID]: the listed users' credentials that were revoked by hand before the plan
+	accounts      *space.AccountPlan
+	system        *space.SystemEdit
+	stores        *target.Stores
 }
 
 // Plan implements target.Target. Unless the request is PlanOnly, a missing directory is made.
@@ -78,13 +80,15 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		}
 		where += " (new, with an operator of its own" + keysPlace(t.Agent) + ")"
 	}
-	r := &Rollout{plan: apply.NewPlan(s.Name, where), req: req, s: &space.AccountUpdate{Space: s, Edit: space.AccountEdit{Reclaim: true}},
-		state: target.State{Home: t.Home(), Policy: s.Name}}
-	if err := errors.Join(record.CheckName(s.Contract, s.Name), s.CheckDirMade()); err != nil {
+	if err := errors.Join(record.CheckName(s.Contract, s.Name), space.CheckDirMade(s.Request)); err != nil {
 		return nil, err
 	}
-	if err := target.InTurn(s.OpenDir, r.readRecord, r.noteOthers, r.connect, r.checkConditions, r.planProfiles, r.planUsers, r.planAccounts,
-		r.checkSigner, r.planLimits, r.planSystem, r.planStores, r.planRecord); err != nil {
+	r, added, err := openRollout(s, req, apply.NewPlan(s.Name, where))
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	if err := r.planAll(added); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -92,6 +96,63 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		r.plan.NoteCallout()
 	}
 	return r, nil
+}
+
+// openRollout locks the directory, and reads the policy that was last applied. It also returns the accounts that the new policy adds.
+func openRollout(s *space.Space, req target.Request, plan *apply.Plan) (r *Rollout, added []string, err error) {
+	if err := s.OpenDir(); err != nil {
+		return nil, nil, err
+	}
+	s.Info = keydir.SpaceInfo{Contract: filepath.ToSlash(keydir.PolicyFile(s.Name)), Name: s.Name, Topology: s.Topology.Name,
+		Replicas: max(1, s.Recorded.Replicas), Scoped: s.Recorded.Scoped, Callout: s.Recorded.Callout}
+	old, err := lastApplied(s.Recorded)
+	if err != nil {
+		return nil, nil, err
+	}
+	if old != nil {
+		var removed []string
+		if added, removed, err = compareAccounts(s.Loaded, old, plan); err != nil {
+			return nil, nil, err
+		}
+		s.KeepEmpty(removed) // without profiles they admit nobody, and they keep their stores for a revert
+		req.Policy = s.Contract
+	}
+	state := target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}
+	return &Rollout{space: s, req: req, state: state, old: old, plan: plan, planner: jwtplan.New(req, plan, old)}, added, nil
+}
+
+// planAll connects to the servers, and plans the keys, the users, the accounts and the stores. Each step builds on the earlier results.
+func (r *Rollout) planAll(added []string) (err error) {
+	if err := target.InTurn(r.noteOthers, r.connect, r.checkConditions); err != nil {
+		return err
+	}
+	if r.newKeys, err = r.planProfiles(); err != nil {
+		return err
+	}
+	r.space.Info.Scoped = r.planner.Keys()
+	if r.revokedBefore, err = r.planUsers(); err != nil {
+		return err
+	}
+	edit := space.AccountEdit{Reclaim: true, Added: added, Dropped: r.planner.Dropped, Revoked: r.planner.Revoke}
+	if r.accounts, err = r.planAccounts(edit); err != nil {
+		return err
+	}
+	if err := checkSigner(r.space, r.accounts.Accounts); err != nil {
+		return err
+	}
+	if err := r.planLimits(r.accounts.Accounts); err != nil {
+		return err
+	}
+	if r.system, err = r.planSystem(); err != nil {
+		return err
+	}
+	if r.stores, err = target.NewStores(r.req, r.state, r.plan, r.old); err != nil {
+		return err
+	}
+	if r.space.Info.Replicas, err = r.planStores(r.stores, r.accounts.WithoutStores()); err != nil {
+		return err
+	}
+	return r.planRecord()
 }
 
 // Plan implements target.Rollout.
@@ -103,59 +164,50 @@ func (r *Rollout) Holders() map[string]apply.Credential { return r.planner.Holde
 // Close unlocks the directory and ends the connections.
 func (r *Rollout) Close() {
 	r.stores.Close()
-	r.s.Close()
+	r.space.Close()
 }
 
-// readRecord reads the previously applied policy. The directory is locked by now, so no other run can change it.
-func (r *Rollout) readRecord() error {
-	s, rec := r.s, r.s.Recorded
-	s.Was = rec.Contract
-	s.Info = keydir.SpaceInfo{Contract: filepath.ToSlash(keydir.PolicyFile(s.Name)), Name: s.Name, Topology: s.Topology.Name,
-		Replicas: max(1, rec.Replicas), Scoped: rec.Scoped, Callout: rec.Callout}
-	if s.Provisioned() {
-		was, err := record.ContractOf(rec)
-		switch {
-		case record.ManagedByApply(rec) && err != nil:
-			return exit.Failed(fmt.Errorf("the policy as it was last applied cannot be read: %s", err.Error()),
-				"restore "+show.Path(filepath.Join(rec.Dir, rec.Contract))+" from a backup or from version control")
-		case record.ManagedByApply(rec):
-			r.old = was
-		case err != nil || !was.Policy:
-			return exit.Refused(fmt.Errorf("space %s was provisioned with the contract %s", s.Name, rec.Contract),
-				"give the policy another name, or name another directory with --dir")
-		}
+// lastApplied returns the policy that was last applied to a space. It returns nil for a new space, and for a policy that only provision
+// space has set up.
+func lastApplied(rec record.Record) (*contract.Contract, error) {
+	if rec.Contract == "" {
+		return nil, nil
 	}
-	err := r.keepAccounts()
-	r.planner = jwtplan.New(r.req, r.plan, r.old)
-	return err
+	old, err := record.ContractOf(rec)
+	switch {
+	case record.ManagedByApply(rec) && err != nil:
+		return nil, exit.Failed(fmt.Errorf("the policy as it was last applied cannot be read: %s", err.Error()),
+			"restore "+show.Path(filepath.Join(rec.Dir, rec.Contract))+" from a backup or from version control")
+	case record.ManagedByApply(rec):
+		return old, nil
+	case err != nil || !old.Policy:
+		return nil, exit.Refused(fmt.Errorf("space %s was provisioned with the contract %s", rec.Space, rec.Contract),
+			"give the policy another name, or name another directory with --dir")
+	}
+	return nil, nil
 }
 
-// keepAccounts keeps the accounts that were removed from the policy, without profiles. So they admit nobody, and keep their stores for a
-// revert. It refuses to move the first account, whose file is named by position.
-func (r *Rollout) keepAccounts() error {
-	if r.old == nil {
-		return nil
-	}
-	s := r.s
+// compareAccounts returns the accounts that the policy adds, and the accounts of the directory that the policy no longer has. It refuses
+// to move the first account, whose file is named by position.
+func compareAccounts(s record.Loaded, old *contract.Contract, plan *apply.Plan) (added, removed []string, err error) {
 	stored, err := s.Dir.AccountIDs(s.Name)
-	was, is := r.old.Topologies[0].Accounts, s.Topology.Accounts
-	if slices.Contains(is[1:], was[0]) || slices.Contains(stored, is[0]) {
-		return exit.Refused(fmt.Errorf("account %s was removed or moved in the list, but the first account must stay first", was[0]),
-			"begin the accounts with "+was[0]+"; an account without profiles admits no user")
+	before := old.Topologies[0].Accounts
+	after := s.Topology.Accounts
+	if slices.Contains(after[1:], before[0]) || slices.Contains(stored, after[0]) {
+		return nil, nil, exit.Refused(fmt.Errorf("account %s was removed or moved in the list, but the first account must stay first", before[0]),
+			"begin the accounts with "+before[0]+"; an account without profiles admits no user")
 	}
-	s.Edit.Added = slice.Filter(is[1:], func(name string) bool { return !slices.Contains(was, name) })
-	left := slice.Filter(stored, func(id string) bool { return id != "" && id != keydir.CalloutAccount && !slices.Contains(is, id) })
-	for _, name := range slice.Filter(left, func(name string) bool { return slices.Contains(was, name) }) {
-		r.plan.Warn(apply.Note, apply.KindAccount, name, "admits none of the policy's users any more; the servers keep its JWT")
+	added = slice.Filter(after[1:], func(name string) bool { return !slices.Contains(before, name) })
+	removed = slice.Filter(stored, func(id string) bool { return id != "" && id != keydir.CalloutAccount && !slices.Contains(after, id) })
+	for _, name := range slice.Filter(removed, func(name string) bool { return slices.Contains(before, name) }) {
+		plan.Warn(apply.Note, apply.KindAccount, name, "admits none of the policy's users any more; the servers keep its JWT")
 	}
-	s.KeepEmpty(left)
-	r.req.Policy = s.Contract
-	return err
+	return added, removed, err
 }
 
 // noteOthers warns that the directory's other spaces stay active. A user who has renamed a policy may not expect that.
 func (r *Rollout) noteOthers() error {
-	s := r.s
+	s := r.space
 	if s.Provisioned() || s.Dir == nil {
 		return nil
 	}
@@ -168,49 +220,47 @@ func (r *Rollout) noteOthers() error {
 }
 
 func (r *Rollout) connect() error {
-	if r.s.Dir == nil {
+	if r.space.Dir == nil {
 		return nil
 	}
-	if from := r.s.Dir.MovedFrom(r.s.Env.Context); from != "" && r.s.Request.Server == "" {
+	if from := r.space.Dir.MovedFrom(r.space.Env.Context); from != "" && r.space.Request.Server == "" {
 		return exit.Refused(fmt.Errorf("the directory was moved or copied from %s, where its broker still runs", show.Path(from)),
 			"stop that broker and start it here, or name it with --server")
 	}
-	return target.InTurn(r.s.Start, r.s.CheckFitness, r.s.Servers.CheckAccess)
+	return target.InTurn(r.space.Start, r.space.CheckFitness, r.space.Servers.CheckAccess)
 }
 
 // checkConditions puts the warnings into the plan. It refuses a superseded directory before its old list of users causes other errors.
 func (r *Rollout) checkConditions() error {
-	warnings, err := r.s.Conditions(condition.Apply)
+	warnings, err := r.space.Conditions(condition.Apply)
 	for _, f := range warnings {
-		r.plan.Warn(apply.Note, apply.KindPolicy, r.s.Name, f.String())
-	}
-	if err == nil && r.s.Provisioned() {
-		r.gap, err = r.s.Dir.Gap(r.s.Name)
+		r.plan.Warn(apply.Note, apply.KindPolicy, r.space.Name, f.String())
 	}
 	return err
 }
 
-func (r *Rollout) planStores() (err error) {
-	if r.stores, err = target.NewStores(r.req, r.state, r.plan, r.old); err != nil {
-		return err
-	}
-	s, sp := r.s, r.s.Stores()
-	space.CacheSigningKeys(s.Env)                      // apply replaces no account's own key, and needs it for each batch of stores
-	offline := s.Dir == nil || s.Servers.Broker != nil // only the directory's own stores change
-	sp.Single, sp.Servers = offline, len(s.Servers.Examined())
-	if offline {
-		if r.stores.Fleeting, err = space.InMemory(s.Loaded); err != nil {
-			return err
+// planStores compares the streams, buckets and consumers with the servers. It does not ask the accounts in withoutStores. It returns the
+// number of replicas to record, which follows the size of the cluster until the space has a store.
+func (r *Rollout) planStores(stores *target.Stores, withoutStores []string) (replicas int, err error) {
+	s := r.space
+	space.CacheSigningKeys(s.Env) // apply replaces no account's own key, and needs the key for each batch of stores
+	wanted := s.Stores()
+	wanted.Single = s.Dir == nil || s.Servers.Broker != nil // only the directory's own stores change
+	wanted.Servers = len(s.Servers.Examined())
+	if wanted.Single {
+		if stores.Fleeting, err = space.InMemory(s.Loaded); err != nil {
+			return 0, err
 		}
 	}
 	if len(r.req.Delete) == 0 { // a deletion makes room
-		provision.SetCapacities(sp, s.Servers.Capacities())
+		provision.SetCapacities(wanted, s.Servers.Capacities())
 	}
-	if err = r.stores.Compare(sp, s.StorelessAccounts()); err == nil && !r.stores.Exist() {
-		s.Info.Replicas = sp.Replicas
+	replicas = s.Info.Replicas
+	if err = stores.Compare(wanted, withoutStores); err == nil && !stores.Exist() {
+		replicas = wanted.Replicas
 	}
-	r.judgeStores(err)
-	return cmp.Or(r.stores.Refuse(err), r.stores.AssessUnseen(r.req.Offline))
+	r.judgeStores(stores, replicas, err)
+	return replicas, cmp.Or(stores.Refuse(err), stores.AssessUnseen(r.req.Offline))
 }
 
 // planRecord plans changes that affect only the directory.
@@ -219,11 +269,11 @@ func (r *Rollout) planRecord() error {
 		return nil
 	}
 	if len(r.planner.Diff)+len(r.planner.LockedOut) > 0 {
-		r.plan.Warn(apply.Change, apply.KindPolicy, r.s.Name, "only the directory's copy of the policy changes")
+		r.plan.Warn(apply.Change, apply.KindPolicy, r.space.Name, "only the directory's copy of the policy changes")
 	}
-	done, err := r.s.Configured()
+	done, err := r.space.Configured()
 	if err == nil && !done {
-		r.plan.Warn(apply.Change, apply.KindPolicy, r.s.Name, "server.conf is out of date and is rewritten")
+		r.plan.Warn(apply.Change, apply.KindPolicy, r.space.Name, "server.conf is out of date and is rewritten")
 	}
 	return err
 }
@@ -231,28 +281,28 @@ func (r *Rollout) planRecord() error {
 // Apply carries out the plan, in an order that lets the next run finish a killed one. Revocations reach the accounts before the old policy
 // is replaced. A key is recorded, and so usable by mint, only after its account and seed are written.
 func (r *Rollout) Apply() error {
-	s := r.s
+	s := r.space
 	begin := func() error { return r.state.Begin(r.req) }
 	policy := func() error { return r.state.Record(r.req) }
-	system := func() error { return s.StoreSystemKeys(r.system) }
 	err := target.InTurn(r.planner.PrepareOut, s.Servers.Fitness.Record, begin, r.writeRoster, r.renameMinted, r.writeAccounts, r.writeKeys, policy,
-		s.WriteRecord, s.WriteConfig, s.Servers.Record, system, s.Servers.PushAndVerify, r.issueUsers, r.stores.Apply)
+		s.WriteRecord, s.WriteConfig, s.Servers.Record, r.system.Store, s.Servers.PushAndVerify, r.issueUsers, r.stores.Apply)
 	r.plan.Applied = err == nil
 	return err
 }
 
 func (r *Rollout) writeAccounts() error {
-	s := r.s
-	users := slice.Map(s.Edit.Revoked, func(i keydir.Issued) string { return i.User })
-	if err := s.Update(func(accounts.Locked) error { return s.Dir.RecordRevoked(s.Name, users, s.Edit.Revoked, s.Env.Now()) }); err != nil {
+	s := r.space
+	revoked := r.accounts.Edit.Revoked
+	users := slice.Map(revoked, func(i keydir.Issued) string { return i.User })
+	if err := s.Update(func(accounts.Locked) error { return s.Dir.RecordRevoked(s.Name, users, revoked, s.Env.Now()) }); err != nil {
 		return err
 	}
 	if len(r.planner.Orders)+len(users)+len(r.planner.Diff) > 0 {
-		if err := s.Revise(); err != nil {
+		if err := r.accounts.Revise(); err != nil {
 			return err
 		}
 	}
-	if err := s.EnsureAccounts(); err != nil || s.Provisioned() {
+	if err := r.accounts.Write(); err != nil || s.Provisioned() {
 		return err
 	}
 	return s.Dir.BeginIssued(s.Name)
@@ -260,11 +310,11 @@ func (r *Rollout) writeAccounts() error {
 
 func (r *Rollout) writeKeys() error {
 	var errs []error
-	for _, public := range r.s.Edit.Dropped {
-		errs = append(errs, r.s.Dir.DropSigningKey(public))
+	for _, public := range r.accounts.Edit.Dropped {
+		errs = append(errs, r.space.Dir.DropSigningKey(public))
 	}
 	for _, key := range r.newKeys {
-		errs = append(errs, r.s.Dir.KeepSigningKey(key))
+		errs = append(errs, r.space.Dir.KeepSigningKey(key))
 	}
 	return errors.Join(errs...)
 }
@@ -272,7 +322,7 @@ func (r *Rollout) writeKeys() error {
 // Conclude adds the servers' names to a plan that was applied or is empty. It fails if a server of the directory was missed, if a
 // consumer delivers more than the policy grants, or if a removed user may have a credential that is not on record.
 func (r *Rollout) Conclude() error {
-	s := r.s
+	s := r.space
 	if !s.Request.PlanOnly {
 		if err := target.InTurn(s.Servers.PushAndVerify, s.Servers.Record, s.Servers.CheckAdmitted); err != nil {
 			return err
@@ -283,7 +333,7 @@ func (r *Rollout) Conclude() error {
 		return err
 	}
 	r.plan.Counted = len(s.Servers.Examined()) > 0
-	if err := r.proveCallout(); err != nil {
+	if err := r.verifyCallout(); err != nil {
 		return err
 	}
 	if err := r.stores.Conclude(); err != nil || !r.plan.Applied || len(r.planner.LockedOut) == 0 {
@@ -292,9 +342,9 @@ func (r *Rollout) Conclude() error {
 	return condition.FailureAfter(s.Facts(), condition.RevokeByRecord, "the recorded credentials of "+apply.Names(sorted.Set(r.planner.LockedOut))+" are revoked")
 }
 
-// proveCallout fails unless the callout's instances serve the policy. It names the open logins that the change does not reach.
-func (r *Rollout) proveCallout() error {
-	s := r.s
+// verifyCallout fails unless the callout's instances serve the policy. It names the open logins that the change does not reach.
+func (r *Rollout) verifyCallout() error {
+	s := r.space
 	if !s.Info.Callout || !s.Servers.External() {
 		return nil
 	}

@@ -16,13 +16,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// calloutRollout is a run of callout provision against a directory.
+// calloutRollout is the plan of callout provision for a directory, which stays locked until Close.
 type calloutRollout struct {
-	*space.AccountUpdate
-	want    calloutsetup.Request
-	plan    *calloutsetup.Plan
-	callout *calloutsetup.Operator
-	admin   bool // the key for cotalctl login must be made
+	space    *space.Space
+	plan     *calloutsetup.Plan
+	callout  *calloutsetup.Operator // the service's keys
+	accounts []space.AccountState   // the contract's accounts, and last the callout's account
+	addAdmin bool                   // the key for cotalctl login must be made
 }
 
 // PlanCallout implements calloutsetup.Target.
@@ -39,141 +39,163 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 	if err != nil {
 		return nil, err
 	}
-	r := &calloutRollout{AccountUpdate: &space.AccountUpdate{Space: s}, want: req, plan: calloutsetup.NewPlan(s.Name, show.Path(t.Dir))}
-	if err := target.InTurn(r.check, r.planKeys, r.planAccounts, r.planAdmin, r.planConfig); err != nil {
+	r, err := planCallout(s, req, calloutsetup.NewPlan(s.Name, show.Path(t.Dir)))
+	if err != nil {
 		s.Close()
 		return nil, err
 	}
 	return r, nil
 }
 
+func planCallout(s *space.Space, want calloutsetup.Request, plan *calloutsetup.Plan) (*calloutRollout, error) {
+	s.Info.Callout = true
+	if err := checkRules(s.Loaded, want); err != nil {
+		return nil, err
+	}
+	callout, err := planCalloutKeys(s.Loaded, want, plan)
+	if err != nil {
+		return nil, err
+	}
+	inspected, err := planCalloutAccounts(s, callout, plan)
+	if err != nil {
+		return nil, err
+	}
+	addAdmin := false
+	if want.Admin {
+		if addAdmin, err = space.LacksAdmin(s); err != nil {
+			return nil, err
+		}
+	}
+	if addAdmin {
+		plan.Change("+ key in the system account, with which cotalctl login lists and drops connections")
+	}
+	return &calloutRollout{s, plan, callout, inspected, addAdmin}, planSentinel(s, want, plan)
+}
+
+// Close implements calloutsetup.Rollout.
+func (r *calloutRollout) Close() { r.space.Close() }
+
 // Plan implements calloutsetup.Rollout.
 func (r *calloutRollout) Plan() *calloutsetup.Plan { return r.plan }
 
-// check compares the rules with the space.
-func (r *calloutRollout) check() error {
-	if r.want.Policy.Name != r.Contract.Name || r.want.Topology.Name != r.Topology.Name {
-		return exit.Refused(fmt.Errorf("space %s has contract %s in topology %s, but the rules use %s in %s", r.Name,
-			r.Contract.Name, r.Topology.Name, r.want.Policy.Name, r.want.Topology.Name), "name those of the space with --contract and --topology")
+// checkRules compares the rules of the logins file with the space.
+func checkRules(s record.Loaded, want calloutsetup.Request) error {
+	if want.Policy.Name != s.Contract.Name || want.Topology.Name != s.Topology.Name {
+		return exit.Refused(fmt.Errorf("space %s has contract %s in topology %s, but the rules use %s in %s", s.Name,
+			s.Contract.Name, s.Topology.Name, want.Policy.Name, want.Topology.Name), "name those of the space with --contract and --topology")
 	}
-	for _, name := range r.want.Accounts {
-		if !slices.Contains(r.Topology.Accounts, name) {
-			return exit.Refused(fmt.Errorf("space %s has no account %s yet", r.Name, name), "apply the policy first")
+	for _, name := range want.Accounts {
+		if !slices.Contains(s.Topology.Accounts, name) {
+			return exit.Refused(fmt.Errorf("space %s has no account %s yet", s.Name, name), "apply the policy first")
 		}
 	}
-	r.Info.Callout = true
-	return r.CheckCalloutName()
+	return s.CheckCalloutName()
 }
 
-func (r *calloutRollout) planKeys() (err error) {
-	had := calloutsetup.Stored{Accounts: map[string]*jwt.AccountClaims{}}
-	if had.Record, err = r.Dir.Callout(r.Name); err != nil {
-		return err
+func planCalloutKeys(s record.Loaded, want calloutsetup.Request, plan *calloutsetup.Plan) (_ *calloutsetup.Operator, err error) {
+	stored := calloutsetup.Stored{Accounts: map[string]*jwt.AccountClaims{}}
+	if stored.Record, err = s.Dir.Callout(s.Name); err != nil {
+		return nil, err
 	}
-	for _, name := range r.Topology.Accounts {
-		a, err := r.Account(name)
-		if err != nil {
-			return err
-		}
-		had.Accounts[name] = a.Claims
+	all, err := s.AccountsByName()
+	if err != nil {
+		return nil, err
 	}
-	if a, err := r.Dir.Account(r.Name, keydir.CalloutAccount); err == nil {
-		had.Callout = a.Claims
+	for name, a := range all {
+		stored.Accounts[name] = a.Claims
+	}
+	if a, err := s.Dir.Account(s.Name, keydir.CalloutAccount); err == nil {
+		stored.Callout = a.Claims
 	} else if !errors.Is(err, keydir.ErrNotFound) {
-		return err
+		return nil, err
 	}
-	r.callout, err = calloutsetup.ForOperator(r.want, r.plan, had)
-	return err
+	return calloutsetup.ForOperator(want, plan, stored)
 }
 
-// spec returns the spec of an account. In the contract's accounts it changes only the service's signing key.
-func (r *calloutRollout) spec(name string) keydir.AccountSpec {
-	spec, own := r.AccountSpec(name), name == keydir.CalloutAccount
+// calloutSpec returns the spec of an account. In the contract's accounts it changes only the service's signing key.
+func calloutSpec(s *space.Space, callout *calloutsetup.Operator, name string) space.Spec {
+	own := name == keydir.CalloutAccount
+	spec := space.NewSpecBuilder(s.Env, s.Loaded, space.AccountEdit{}).Spec(name)
+	spec.MayBeNew = own
 	spec.Keep = !own
 	spec.Claims = func(c *jwt.AccountClaims) {
-		c.SigningKeys.Remove(r.callout.Record.Retired...)
+		c.SigningKeys.Remove(callout.Record.Retired...)
 		if own {
-			c.SigningKeys.Add(r.callout.Issuer())
-			r.callout.Delegate(c)
-		} else if key := r.callout.Record.Signers[name]; key != "" {
+			c.SigningKeys.Add(callout.Issuer())
+			callout.Delegate(c)
+		} else if key := callout.Record.Signers[name]; key != "" {
 			c.SigningKeys.Add(key)
 		}
 	}
 	return spec
 }
 
-func (r *calloutRollout) planAccounts() error {
-	for _, name := range append(slices.Clone(r.Topology.Accounts), keydir.CalloutAccount) {
-		acc := space.AccountState{Name: name, Spec: r.spec(name)}
-		switch err := r.Inspect(&acc); {
+func planCalloutAccounts(s *space.Space, callout *calloutsetup.Operator, plan *calloutsetup.Plan) (all []space.AccountState, err error) {
+	for _, name := range append(slices.Clone(s.Topology.Accounts), keydir.CalloutAccount) {
+		acc, err := space.InspectAccount(s, name, calloutSpec(s, callout, name))
+		switch {
 		case err != nil:
-			return err
+			return nil, err
 		case acc.Change == keydir.Create:
-			r.plan.Change("+ account %s: holds only the service and the sentinel", name)
+			plan.Change("+ account %s: holds only the service and the sentinel", name)
 		case acc.Change == keydir.Update:
-			r.plan.Change("~ account %s: trusts the service's current keys", name)
+			plan.Change("~ account %s: trusts the service's current keys", name)
 		case acc.NotPushed:
-			r.plan.Change("~ account %s: needs a push", name)
+			plan.Change("~ account %s: needs a push", name)
 		}
-		r.Accounts = append(r.Accounts, acc)
+		all = append(all, acc)
 	}
-	return nil
+	return all, nil
 }
 
-func (r *calloutRollout) planConfig() error {
-	_, owner, err := r.Dir.DefaultSentinel()
+// planSentinel checks that the space can have the server's default_sentinel, which MQTT logins need.
+func planSentinel(s *space.Space, want calloutsetup.Request, plan *calloutsetup.Plan) error {
+	_, owner, err := s.Dir.DefaultSentinel()
 	switch {
-	case err != nil || !r.want.MQTT:
-	case owner != "" && owner != r.Name:
+	case err != nil || !want.MQTT:
+	case owner != "" && owner != s.Name:
 		return exit.Refused(fmt.Errorf("MQTT logins need default_sentinel, but a server has only one and space %s uses it", owner),
 			"take the MQTT profiles out of the rules of one space")
-	case r.Servers.Broker == nil || r.want.Offline:
-		r.plan.Note("MQTT logins work only on a server that has loaded default_sentinel: restart broker run, or use broker config again")
+	case s.Servers.Broker == nil || want.Offline:
+		plan.Note("MQTT logins work only on a server that has loaded default_sentinel: restart broker run, or use broker config again")
 	}
 	return err
 }
 
 // Apply implements calloutsetup.Rollout. If the callout's account is new, it first creates it empty, since the service's files refer to it.
 func (r *calloutRollout) Apply() error {
-	if own := r.Accounts[len(r.Accounts)-1]; own.Change == keydir.Create {
+	s := r.space
+	if own := r.accounts[len(r.accounts)-1]; own.Change == keydir.Create {
 		own.Spec.Claims = nil
-		if err := r.Ensure(own.Spec); err != nil {
+		if err := space.WriteAccounts(s, own.Spec); err != nil {
 			return err
 		}
 	}
-	key, account, err := r.Dir.SigningKey(r.Name, keydir.CalloutAccount)
+	key, account, err := s.Dir.SigningKey(s.Name, keydir.CalloutAccount)
 	if err != nil {
 		return err
 	}
 	defer key.Wipe()
-	record := func(c keydir.Callout) error { return r.Dir.WriteCallout(r.Name, c) }
-	return r.callout.Commit(account.Public, key, record, func() error { return target.InTurn(r.WriteRecord, r.writeAdmin, r.SyncAccounts, r.Servers.Record) })
+	store := func(c keydir.Callout) error { return s.Dir.WriteCallout(s.Name, c) }
+	push := space.NewAccountPlan(s, r.accounts...).Sync
+	return r.callout.Commit(account.Public, key, store, func() error { return target.InTurn(s.WriteRecord, r.writeAdmin, push, s.Servers.Record) })
 }
 
 // Conclude implements calloutsetup.Rollout.
 func (r *calloutRollout) Conclude() error {
-	if !r.Request.PlanOnly {
-		if err := target.InTurn(r.Servers.PushAndVerify, r.Servers.Record); err != nil {
+	s := r.space
+	if !s.Request.PlanOnly {
+		if err := target.InTurn(s.Servers.PushAndVerify, s.Servers.Record); err != nil {
 			return err
 		}
 	}
-	r.plan.Servers = append(r.plan.Servers, r.Servers.Reached()...)
-	return r.MissedServers()
-}
-
-func (r *calloutRollout) planAdmin() (err error) {
-	if !r.want.Admin {
-		return nil
-	}
-	if r.admin, err = r.LacksAdmin(); r.admin {
-		r.plan.Change("+ key in the system account, with which cotalctl login lists and drops connections")
-	}
-	return err
+	r.plan.Servers = append(r.plan.Servers, s.Servers.Reached()...)
+	return s.MissedServers()
 }
 
 func (r *calloutRollout) writeAdmin() error {
-	if !r.admin {
+	if !r.addAdmin {
 		return nil
 	}
-	return r.AddAdmin()
+	return space.AddAdmin(r.space)
 }

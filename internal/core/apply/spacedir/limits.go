@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -25,11 +26,11 @@ var whenLowered = map[string]string{
 }
 
 // planLimits warns of lowered limits, and refuses storage that the server cannot promise.
-func (r *Rollout) planLimits() error {
+func (r *Rollout) planLimits(all []space.AccountState) error {
 	total, added := map[string]int64{}, map[string]int64{}
-	for _, acc := range r.s.Accounts {
-		held := inForce(&acc)
-		for key, limit := range r.s.Topology.Limits[acc.Name] {
+	for _, acc := range all {
+		held := inForce(acc)
+		for key, limit := range r.space.Topology.Limits[acc.Name] {
 			was := *jwtplan.LimitIn(held, key)
 			if acc.Stored != nil && (was < 0 || limit.Value < was) {
 				r.plan.Warn(apply.Note, apply.KindAccount, acc.Name, "the limit on "+key+" is lowered: "+whenLowered[key])
@@ -40,8 +41,8 @@ func (r *Rollout) planLimits() error {
 	}
 	for _, key := range sorted.Keys(space.StorageSetting) {
 		_, before := r.old.Reserved(key)
-		_, after := r.s.Contract.Reserved(key)
-		if grows := added[key] > 0 || total[key] > 0 && after > before; grows && r.s.Dir != nil && !r.s.Request.Offline {
+		_, after := r.space.Contract.Reserved(key)
+		if grows := added[key] > 0 || total[key] > 0 && after > before; grows && r.space.Dir != nil && !r.space.Request.Offline {
 			if err := r.checkRoom(key, total[key], added[key]); err != nil {
 				return err
 			}
@@ -51,7 +52,7 @@ func (r *Rollout) planLimits() error {
 }
 
 // inForce returns the claims that a server has for the account, or those of an account without limits.
-func inForce(acc *space.AccountState) *jwt.AccountClaims {
+func inForce(acc space.AccountState) *jwt.AccountClaims {
 	for _, token := range acc.Spec.Held {
 		if claims := (&jwt.AccountClaims{}); keydir.Payload(token, claims) == nil {
 			return claims
@@ -65,17 +66,17 @@ func inForce(acc *space.AccountState) *jwt.AccountClaims {
 // checkRoom compares the limits with the storage of a server without a cluster. Such a server reserves every account's limits. If they do
 // not fit, it still accepts the JWT, but keeps the old limits, and starts the account without JetStream the next time.
 func (r *Rollout) checkRoom(key string, total, added int64) error {
-	rooms, err := r.s.StandaloneRooms()
+	rooms, err := space.StandaloneRooms(r.space)
 	if err != nil || rooms == nil {
 		return err
 	}
-	others, err := r.s.Dir.ClaimsOutside(r.s.Name)
+	others, err := r.space.Dir.ClaimsOutside(r.space.Name)
 	elsewhere, _ := space.SumOfLimits(others, key)
-	limited, unlimited := r.s.Contract.Reserved(key)
+	limited, unlimited := r.space.Contract.Reserved(key)
 	room := rooms[key]
 	atStart, atPush := contract.Sum(total, elsewhere, max(unlimited, room.Reserved-limited)), contract.Sum(room.Reserved, added)
 	if need := max(atStart, atPush); need >= room.Max { // for an account that had no limit, the server wants one byte more
-		r.plan.Warn(apply.Refused, apply.KindPolicy, r.s.Name, fmt.Sprintf("refused: the server would reserve %d bytes of %s for the limits of all "+
+		r.plan.Warn(apply.Refused, apply.KindPolicy, r.space.Name, fmt.Sprintf("refused: the server would reserve %d bytes of %s for the limits of all "+
 			"accounts and for streams, and must stay below %d: raise its %s, or lower some limits in a run of their own", need, key, room.Max,
 			space.StorageSetting[key]))
 	}
@@ -83,12 +84,12 @@ func (r *Rollout) checkRoom(key string, total, added int64) error {
 }
 
 // judgeStores refuses replicas and new stores that exceed a limit. failure is the error from comparing the stores, or nil.
-func (r *Rollout) judgeStores(failure error) {
-	for _, p := range r.s.Contract.Overruns(int64(r.s.Info.Replicas)) {
+func (r *Rollout) judgeStores(stores *target.Stores, replicas int, failure error) {
+	for _, p := range r.space.Contract.Overruns(int64(replicas)) {
 		r.plan.Warn(apply.Refused, apply.KindStream, "streams and buckets", "refused: "+p.What)
 	}
-	for account, n := range r.stores.Growing() {
-		if limit, has := r.s.Topology.Limits[account][contract.LimitStreams]; has && n > limit.Value {
+	for account, n := range stores.Growing() {
+		if limit, has := r.space.Topology.Limits[account][contract.LimitStreams]; has && n > limit.Value {
 			r.plan.Warn(apply.Refused, apply.KindStream, "streams and buckets", fmt.Sprintf("refused: account %s would have %d, but allows %d: "+
 				"raise its limit on streams, or delete one that is not in the policy", account, n, limit.Value))
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
@@ -23,9 +24,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// planProfiles decides which scoped keys the space keeps, gets and loses.
-func (r *Rollout) planProfiles() error {
-	s, p := r.s, r.planner
+// planProfiles decides which scoped keys the space keeps, gets and loses. It returns the new keys.
+func (r *Rollout) planProfiles() (newKeys []nkeys.KeyPair, err error) {
+	s, p := r.space, r.planner
 	p.AddKeys(s.Info.Scoped...)
 	p.MaxJWT = s.Servers.MaxPayload()
 	p.Usable = s.HasSeedOf
@@ -33,18 +34,17 @@ func (r *Rollout) planProfiles() error {
 	p.NewKey = func(profile string) (string, error) {
 		key, public, err := s.NewScopedKey(profile)
 		if err == nil {
-			r.newKeys = append(r.newKeys, key)
+			newKeys = append(newKeys, key)
 		}
 		return public, err
 	}
-	err := target.InTurn(r.readAccounts, p.PlanProfiles)
-	s.Info.Scoped, s.Edit.Dropped = p.Keys(), p.Dropped
-	return err
+	err = target.InTurn(r.readAccounts, p.PlanProfiles)
+	return newKeys, err
 }
 
 // readAccounts finds the credentials that are still valid, and drops the keys that a killed run left without a record.
 func (r *Rollout) readAccounts() error {
-	s, p := r.s, r.planner
+	s, p := r.space, r.planner
 	if s.Dir == nil {
 		return nil
 	}
@@ -77,36 +77,41 @@ func (r *Rollout) readAccounts() error {
 	return nil
 }
 
-// planUsers decides which users get a new credential and which credentials are revoked.
-func (r *Rollout) planUsers() error {
+// planUsers decides which users get a new credential and which credentials are revoked. It returns the listed users' credentials
+// that were revoked by hand.
+func (r *Rollout) planUsers() (revoked map[string]bool, err error) {
 	if u, listed := apply.SystemUser(r.planner.Req.Policy); listed {
-		return &problem.Problem{Pos: u.Pos, What: "user " + u.Name + " is in the system account, where a space directory lists no users",
+		return nil, &problem.Problem{Pos: u.Pos, What: "user " + u.Name + " is in the system account, where a space directory lists no users",
 			Hint: "make its credentials with cotalctl mint"}
 	}
 	if err := r.readRoster(); err != nil {
-		return err
+		return nil, err
 	}
 	if !r.planner.Roster.InUse && r.old != nil && len(r.old.Users) > 0 && !r.req.Force {
-		return exit.Refused(errors.New("users.json is missing, so the listed users' credentials cannot be revoked"), keydir.LostRosterHint)
+		return nil, exit.Refused(errors.New("users.json is missing, so the listed users' credentials cannot be revoked"), keydir.LostRosterHint)
 	}
-	r.revoked = map[string]bool{}
+	revoked = map[string]bool{}
 	r.planner.LosesRenewals = true
 	for _, m := range r.planner.Roster.Users {
-		r.revoked[minted.ID(m.Newest())] = m.Revoked
+		revoked[minted.ID(m.Newest())] = m.Revoked
 	}
 	r.planner.RenameUsers(r.planner.Roster)
 	r.planner.KeepUnrevoked()
-	if err := r.planner.RecoverUsers(r.gap); err != nil {
-		return err
+	var unrecorded keydir.Gap
+	if r.space.Provisioned() {
+		if unrecorded, err = r.space.Dir.Gap(r.space.Name); err != nil {
+			return nil, err
+		}
 	}
-	err := r.planner.PlanUsers()
-	r.s.Edit.Revoked = r.planner.Revoke
-	return err
+	if err := r.planner.RecoverUsers(unrecorded); err != nil {
+		return nil, err
+	}
+	return revoked, r.planner.PlanUsers()
 }
 
 // readRoster reads the roster and the servers' account JWTs, which may have revocations that the directory lacks.
 func (r *Rollout) readRoster() (err error) {
-	s, p := r.s, r.planner
+	s, p := r.space, r.planner
 	if s.Dir == nil {
 		return nil
 	}
@@ -157,11 +162,11 @@ func (r *Rollout) renameMinted() error {
 	if len(r.planner.Renames) == 0 {
 		return nil
 	}
-	return keydir.RewriteIssued(r.s.Dir, r.s.Name, r.planner.Rename)
+	return keydir.RewriteIssued(r.space.Dir, r.space.Name, r.planner.Rename)
 }
 
 func (r *Rollout) issueUsers() error {
-	if err := r.planner.Mint(userSigners(r.s.Space)); err != nil {
+	if err := r.planner.Mint(userSigners(r.space)); err != nil {
 		return err
 	}
 	return target.InTurn(r.writeRoster, r.planner.WriteFiles, r.planner.RemoveEndedFiles)
@@ -169,14 +174,14 @@ func (r *Rollout) issueUsers() error {
 
 // writeRoster keeps the revocations that were made since the plan. A new credential would undo one, so it is not handed out.
 func (r *Rollout) writeRoster() error {
-	s, p := r.s, r.planner
+	s, p := r.space, r.planner
 	return s.Update(func(accounts.Locked) error {
 		now, err := s.Dir.Roster(s.Name)
 		if err != nil {
 			return err
 		}
 		for _, name := range sorted.Keys(now.Users) {
-			if !now.Users[name].Revoked || r.revoked[minted.ID(now.Users[name].Newest())] {
+			if !now.Users[name].Revoked || r.revokedBefore[minted.ID(now.Users[name].Newest())] {
 				continue
 			}
 			if slices.ContainsFunc(p.Orders, func(o jwtplan.UserOrder) bool { return o.Name == p.Renames.Of(name) }) {

@@ -37,8 +37,8 @@ func provision(t *testing.T, topology string) *provisioned {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	applyPlan(t)(s.Provision())
-	applyPlan(t)(s.ProvisionScoped(space.ScopedRequest{Name: "agent", Params: record.Params{Set: []string{"reads=mediated"}}}))
+	applyPlan(t)(space.Provision(s))
+	applyPlan(t)(space.ProvisionScoped(s, space.ScopedRequest{Name: "agent", Params: record.Params{Set: []string{"reads=mediated"}}}))
 	s.Close()
 	if p.contract, p.topology, err = (record.Choice{Topology: topology, Default: "cotal-v0.5"}).Load(record.Record{}); err != nil {
 		t.Fatal(err)

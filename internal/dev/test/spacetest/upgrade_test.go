@@ -239,7 +239,7 @@ func (s *messaging) provision(limits keydir.Limits) (changes []string) {
 	request.Limits = limits
 	prepared := natstest.Must(space.Open(s.Env, request, space.ToProvision))(s.t)
 	defer prepared.Close()
-	change := natstest.Must(prepared.Provision())(s.t)
+	change := natstest.Must(space.Provision(prepared))(s.t)
 	for _, a := range change.Plan.Actions {
 		if a.Action != "none" {
 			changes = append(changes, a.Action+" "+a.Name)

@@ -110,7 +110,7 @@ func (s *Space) provision(request space.Request) error {
 		return err
 	}
 	defer prepared.Close()
-	change, err := prepared.Provision()
+	change, err := space.Provision(prepared)
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ func newRigOn(t *testing.T, topology string, limits keydir.Limits, startBroker f
 	req := space.Request{Dir: filepath.Join(t.TempDir(), "D"), Name: "main", Timeout: time.Minute, Limits: limits,
 		Choice: record.Choice{Contract: "cotal-v0.5", Topology: topology}}
 	s := natstest.Must(space.Open(env, req, space.ToProvision))(t)
-	natstest.OK(t, natstest.Must(s.Provision())(t).Apply())
+	natstest.OK(t, natstest.Must(space.Provision(s))(t).Apply())
 	s.Close()
 	r := &rig{t: t, sso: natstest.Must(local.Start())(t), admin: api.Operator(req.Dir, req.Name)}
 	t.Cleanup(r.sso.Close)

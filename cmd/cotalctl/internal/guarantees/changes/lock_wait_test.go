@@ -36,7 +36,7 @@ func TestWaitingCommandKeepsTheNewPolicy(t *testing.T) {
 		purpose space.Purpose
 		plan    func(*space.Space) (*space.Change, error)
 	}{
-		"provision": {space.ToProvision, (*space.Space).Provision},
+		"provision": {space.ToProvision, space.Provision},
 		"revoke":    {space.ToRotate, func(s *space.Space) (*space.Change, error) { return revoke.User(s, "web.bob", "") }},
 		"rotate":    {space.ToRotate, func(s *space.Space) (*space.Change, error) { return rotate.AddKey(s, "") }},
 	} {
@@ -70,7 +70,7 @@ func TestWaitingCommandKeepsTheNewRecord(t *testing.T) {
 	resize("32MiB")
 	s := must.Get(space.Open(overtakenBy(t, func() { resize("64MiB") }), space.Request{Dir: dir, Name: "main", Timeout: rig.Patience}, space.ToProvision))
 	defer s.Close()
-	must.OK(must.Get(s.Provision()).Apply())
+	must.OK(must.Get(space.Provision(s)).Apply())
 	if diff := cmp.Diff(keydir.Limits{MaxBytes: 64 << 20}, must.Get(record.Read(dir, "main")).Limits); diff != "" {
 		t.Error(diff)
 	}

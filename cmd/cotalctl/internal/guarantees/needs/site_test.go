@@ -100,7 +100,7 @@ func (s *site) provision(maxBytes int64) {
 	request.Limits.MaxBytes = maxBytes
 	opened := must(space.Open(s.env, request, space.ToProvision))(s.t)
 	defer opened.Close()
-	natstest.OK(s.t, must(opened.Provision())(s.t).Apply())
+	natstest.OK(s.t, must(space.Provision(opened))(s.t).Apply())
 }
 
 // startServer starts a server on an empty store, so that the provisioner has to create everything.
