@@ -1,4 +1,4 @@
-package diff
+package compare_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
+	"github.com/cotalctl/cotalctl/internal/core/compare"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -21,6 +22,9 @@ type access struct{ dir, subject, queue string }
 
 // queues has one queue name for each case that the random entries distinguish.
 var queues = []string{"", "q", "v.any", "rest"}
+
+// universe has one subject for each case that the random entries distinguish.
+var universe = words(4, "a", "b", "z")
 
 // words returns all subjects of up to n of the tokens.
 func words(n int, tokens ...string) []string {
@@ -52,6 +56,14 @@ func redraw(r *rand.Rand, p jwt.Permissions) jwt.Permissions {
 	return p
 }
 
+// startBroker returns a broker, and a peer that may do everything and receives every message.
+func startBroker(t *testing.T) (*natstest.Server, *natstest.Raw) {
+	s := natstest.Start(t, func(o *server.Options) { o.NoSublistCache = true }) // faster, as subscriptions change all the time
+	peer := s.Raw(t, s.User(t, jwt.Permissions{}))
+	peer.Do(natstest.SubOp(">", "", "1"))
+	return s, peer
+}
+
 // observe has a user publish each subject and try every subscription, and returns what the broker delivered.
 func observe(t *testing.T, s *natstest.Server, peer *natstest.Raw, p jwt.Permissions, subjects []string) map[access]bool {
 	var pubs, subs, unsubs []string
@@ -65,10 +77,12 @@ func observe(t *testing.T, s *natstest.Server, peer *natstest.Raw, p jwt.Permiss
 	for _, text := range texts {
 		for i, queue := range queues {
 			sid := fmt.Sprint(i, "-", len(subs))
-			subs, unsubs = append(subs, natstest.SubOp(text, queue, sid)), append(unsubs, "UNSUB "+sid)
+			subs = append(subs, natstest.SubOp(text, queue, sid))
+			unsubs = append(unsubs, "UNSUB "+sid)
 		}
 	}
-	user, seen := s.Raw(t, s.User(t, p)), map[access]bool{}
+	user := s.Raw(t, s.User(t, p))
+	seen := map[access]bool{}
 	defer user.Close()
 	user.Do(strings.Join(slices.Concat(pubs, subs), "\r\n"))
 	for _, m := range peer.Flush().Msgs {
@@ -81,11 +95,11 @@ func observe(t *testing.T, s *natstest.Server, peer *natstest.Raw, p jwt.Permiss
 	return seen
 }
 
-func (c Change) names(text string) bool {
+func names(c compare.Excess, text string) bool {
 	return c.Pattern.Matches(text) && !slices.ContainsFunc(c.Except, func(p subject.Pattern) bool { return p.Matches(text) })
 }
 
-// TestSubjectsAgainstBroker diffs a series of random permission sets, each with the next. The broker must confirm every reported gain, and
+// TestSubjectsAgainstBroker compares a series of random permission sets, each with the next. The broker must confirm every reported gain, and
 // every gain seen on the broker must be reported.
 func TestSubjectsAgainstBroker(t *testing.T) {
 	t.Parallel()
@@ -93,21 +107,21 @@ func TestSubjectsAgainstBroker(t *testing.T) {
 	if tier.Long {
 		pairs = 1000
 	}
-	random, universe := rand.New(rand.NewPCG(4, 2)), words(4, "a", "b", "z")
-	sets, changes := make([]jwt.Permissions, pairs+1), make([][]Change, pairs+2)
+	random := rand.New(rand.NewPCG(tier.Seed(), 2))
+	sets := make([]jwt.Permissions, pairs+1)
+	changes := make([][]compare.Excess, pairs+2)
 	model := func(i int) []*subject.Permissions {
 		return []*subject.Permissions{&inventory.NewPowers(sets[i]).Permissions}
 	}
 	for i := 1; i <= pairs; i++ {
 		sets[i] = redraw(random, sets[i-1])
 		var err error
-		if changes[i], err = Subjects(model(i-1), model(i)); err != nil {
+		changes[i], err = compare.Subjects(model(i-1), model(i))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	s := natstest.Start(t, func(o *server.Options) { o.NoSublistCache = true }) // faster, as subscriptions change all the time
-	peer := s.Raw(t, s.User(t, jwt.Permissions{}))
-	peer.Do(natstest.SubOp(">", "", "1"))
+	s, peer := startBroker(t)
 	var was map[access]bool
 	count := map[string]int{}
 	for i, set := range sets {
@@ -117,23 +131,26 @@ func TestSubjectsAgainstBroker(t *testing.T) {
 		}
 		is := observe(t, s, peer, set, subjects)
 		if i > 0 {
-			if agree(t, changes[i], was, is, universe, count); t.Failed() {
+			agree(t, changes[i], was, is, count)
+			if t.Failed() {
 				t.Fatalf("from %+v to %+v", sets[i-1], set)
 			}
 		}
 		was = is
 	}
-	if t.Log(count); len(count) != 6 {
+	t.Log(count)
+	if len(count) != 6 {
 		t.Error("want every outcome")
 	}
 }
 
-func agree(t *testing.T, changes []Change, was, is map[access]bool, universe []string, count map[string]int) {
+func agree(t *testing.T, changes []compare.Excess, was, is map[access]bool, count map[string]int) {
 	count[fmt.Sprintf("pairs with gains=%v", len(changes) > 0)]++
 	for _, c := range changes {
 		count[fmt.Sprintf("witnesses %s queue=%v", c.Dir, c.Queue != "")]++
 		for _, text := range append([]string{c.Witness}, universe...) {
-			if a := (access{c.Dir, text, c.WitnessQueue}); (text == c.Witness || c.names(text)) && (was[a] || !is[a]) {
+			a := access{c.Dir.String(), text, c.WitnessQueue}
+			if (text == c.Witness || names(c, text)) && (was[a] || !is[a]) {
 				t.Errorf("%v: the broker shows no gain of %v", c, a)
 			}
 		}
@@ -143,8 +160,8 @@ func agree(t *testing.T, changes []Change, was, is map[access]bool, universe []s
 			continue
 		}
 		count["gains of the broker"]++
-		if !slices.ContainsFunc(changes, func(c Change) bool {
-			return c.Dir == a.dir && c.names(a.subject) && (c.Queue == "" || a.queue != "" && c.Queue.Matches(a.queue))
+		if !slices.ContainsFunc(changes, func(c compare.Excess) bool {
+			return c.Dir.String() == a.dir && names(c, a.subject) && (c.Queue == "" || a.queue != "" && c.Queue.Matches(a.queue))
 		}) {
 			t.Errorf("the gain of %v is missing from %v", a, changes)
 		}
