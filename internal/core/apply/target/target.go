@@ -1,5 +1,5 @@
 // Package target has the code that all targets of apply share: the request and the steps of a run (target.go), streams and buckets,
-// credential files, and the stored copies of the last two policies. The targets are a space directory (internal/core/space), an nsc store
+// credential files, and the stored copies of the last two policies. The targets are a space directory (../spacedir), an nsc store
 // (../nsc) and a plain server configuration (../conf).
 package target
 
