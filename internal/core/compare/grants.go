@@ -11,7 +11,7 @@ import (
 // Gain is an allow with which a user of B reaches a subject that a user of A does not.
 type Gain struct {
 	Allow compile.Grant  // of B
-	Deny  *compile.Grant // the deny of A that withholds the subject; nil if A has no allow for it
+	Deny  *compile.Grant // the deny of A that withholds the subject; nil if A would lack the subject without its denies too
 }
 
 // Grants returns what b gives beyond a, in the order of b. Both are the grants of one user in one account. If the wildcards overlap in
@@ -92,12 +92,34 @@ func gainsOf(allow compile.Grant, near []Excess, a []compile.Grant) (gains []Gai
 				allowed = append(allowed, g.Entry.Pattern)
 			}
 		}
-		onlyDenied := subject.CoveredBy(part, slices.Concat(e.Except, denied)) && subject.CoveredBy(part, slices.Concat(e.Except, allowed))
-		if !onlyDenied {
-			gains = addGain(gains, Gain{Allow: allow})
+		wasAllowed := subject.CoveredBy(part, slices.Concat(e.Except, allowed))
+		if wasAllowed && subject.CoveredBy(part, slices.Concat(e.Except, denied)) {
+			continue
 		}
+		var deny *compile.Grant
+		if wasAllowed {
+			deny = e.denyOfSubscription(part, a)
+		}
+		gains = addGain(gains, Gain{Allow: allow, Deny: deny})
 	}
 	return gains
+}
+
+// denyOfSubscription returns a deny of a that withholds a part of the excess without matching it, or nil. The server checks the text of a
+// subscription, so a deny of "*" also refuses a subscription to ">".
+func (e Excess) denyOfSubscription(part subject.Pattern, a []compile.Grant) *compile.Grant {
+	var kept []compile.Grant
+	for i := len(a) - 1; i >= 0; i-- {
+		if !a[i].Deny || dirOf(a[i]) != subject.Sub {
+			kept = append(kept, a[i])
+			continue
+		}
+		allow, _ := reach(permissionsOf(slices.Concat(a[:i], kept)), e.Dir, e.WitnessQueue)
+		if subject.CoveredBy(part, slices.Concat(e.Except, allow)) {
+			return &a[i]
+		}
+	}
+	return nil
 }
 
 func addGain(gains []Gain, g Gain) []Gain {

@@ -39,7 +39,8 @@ func (r region) within(p subject.Pattern) []region {
 
 // subtract removes the subjects that are allowed and not denied.
 func subtract(from []region, allow, deny []subject.Pattern) (rest []region) {
-	allows, denies := subject.TableOf(allow), subject.TableOf(deny)
+	allows := subject.TableOf(allow)
+	denies := subject.TableOf(deny)
 	for _, r := range from {
 		if allows.Covering(r.pattern) == nil {
 			near := allows.Overlapping(r.pattern)
@@ -76,7 +77,8 @@ func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny [
 			refusePlain = append(refusePlain, e.Pattern)
 		}
 	}
-	refused, denies := subject.TableOf(refusePlain).Overlapping, subject.TableOf(deny).Overlapping
+	refused := subject.TableOf(refusePlain).Overlapping
+	denies := subject.TableOf(deny).Overlapping
 	for _, e := range list.Allow {
 		switch {
 		case dir == subject.Pub:
@@ -122,7 +124,9 @@ func queueClasses(sets []*subject.Permissions) ([]region, error) {
 			for _, c := range classes {
 				split = append(append(split, c.without(subject.Pattern(e.Queue))...), c.within(subject.Pattern(e.Queue))...)
 			}
-			if classes, seen[e.Queue] = split, true; len(classes) > MaxRegions {
+			classes = split
+			seen[e.Queue] = true
+			if len(classes) > MaxRegions {
 				return nil, ErrTooComplex
 			}
 		}

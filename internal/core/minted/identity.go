@@ -3,7 +3,6 @@ package minted
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -27,7 +26,7 @@ type Users struct {
 // group is the credentials whose identities have the same form, so that the same values can be compared for all of them.
 type group struct {
 	identities []identity
-	byValues   map[string]map[string][]keydir.Issued // by the names of some tags, and then by their values; filled on demand
+	indexes    map[string]map[string][]int // positions in identities, by the arguments of [group.with] and then by key; filled on demand
 }
 
 // identity is what a record says about its user.
@@ -51,7 +50,7 @@ func index(c *contract.Contract, records []keydir.Issued, ignored ...string) *Us
 	u := &Users{contract: c, ignored: append(ignored, "profile", "space"), groups: map[string]*group{}}
 	for _, i := range records {
 		id := u.identityOf(i)
-		g := cmp.Or(u.groups[id.form()], &group{byValues: map[string]map[string][]keydir.Issued{}})
+		g := cmp.Or(u.groups[id.form()], &group{indexes: map[string]map[string][]int{}})
 		g.identities = append(g.identities, id)
 		u.groups[id.form()] = g
 	}
@@ -79,35 +78,42 @@ func (u *Users) identityOf(i keydir.Issued) identity {
 	return id
 }
 
+// form returns what two identities must share to be compared with a third in the same way.
 func (id identity) form() string {
-	return fmt.Sprint(id.Profile, id.Contract, id.tags, sorted.Keys(id.values))
+	return fmt.Sprint(id.Profile, id.Contract, id.tags, sorted.Keys(id.values), id.Name != "", isListed(id.Issued))
 }
 
 func (id identity) valuesOf(names []string) string {
 	return fmt.Sprintf("%q", slice.Map(names, func(name string) string { return id.values[name] }))
 }
 
-// Same returns the indexed credentials of the user of i. unsure has those that agree with i as far as the records allow a comparison.
+// Same returns the indexed credentials of the user of i. unsure has the credentials that agree with i as far as the records allow a
+// comparison.
 func (u *Users) Same(i keydir.Issued) (same, unsure []keydir.Issued) {
 	own := u.identityOf(i)
 	for _, g := range sorted.Values(u.groups) {
-		other := g.identities[0]
+		other := g.identities[0] // stands for the whole group
 		if other.Profile != own.Profile {
 			continue
 		}
+		bothNamed := own.Name != "" && other.Name != "" // users of a policy may have equal tags, so their names must agree too
 		if slices.Equal(own.tags, other.tags) {
-			same = append(same, slice.Filter(g.with(own, own.tags), func(c keydir.Issued) bool { return sameName(c, i) })...)
+			same = append(same, g.with(own, own.tags, bothNamed)...)
 			continue
 		}
 		if own.Contract != "" && own.Contract == other.Contract { // the tags differ by an optional parameter, and so do the users
 			continue
 		}
-		shared := slice.Filter(own.tags, func(name string) bool { return other.values[name] != "" })
+		shared := other.knows(own.tags)
+		certain := len(shared) > 0 && len(shared) == len(own.tags) && !u.mayHaveOmitted(own, other.tags)
+		if len(shared) == 0 {
+			shared = own.knows(other.tags)
+		}
 		if len(shared) == 0 {
 			continue
 		}
-		found := slice.Filter(g.with(own, shared), func(c keydir.Issued) bool { return !isListed(c) || sameName(c, i) })
-		if len(shared) == len(own.tags) && !u.mayHaveOmitted(own, other.tags) {
+		found := g.with(own, shared, bothNamed && isListed(other.Issued))
+		if certain {
 			same = append(same, found...)
 		} else {
 			unsure = append(unsure, found...)
@@ -116,23 +122,53 @@ func (u *Users) Same(i keydir.Issued) (same, unsure []keydir.Issued) {
 	return same, unsure
 }
 
+// knows returns the tags for which id has a value.
+func (id identity) knows(tags []string) []string {
+	return slice.Filter(tags, func(name string) bool { return id.values[name] != "" })
+}
+
 // Replaced reports whether the index has a credential of the user of i, in the same account.
 func (u *Users) Replaced(i keydir.Issued) bool {
 	same, _ := u.Same(i)
 	return slices.ContainsFunc(same, func(other keydir.Issued) bool { return other.Account == i.Account })
 }
 
-// with returns the group's credentials that have the values of id for some tags.
-func (g *group) with(id identity, tags []string) []keydir.Issued {
-	names := fmt.Sprint(tags)
-	if g.byValues[names] == nil {
-		g.byValues[names] = map[string][]keydir.Issued{}
-		for _, member := range g.identities {
-			values := member.valuesOf(tags)
-			g.byValues[names][values] = append(g.byValues[names][values], member.Issued)
+// with returns the group's credentials that have the values of id for some tags. With byName they must also have a name of id.
+func (g *group) with(id identity, tags []string, byName bool) []keydir.Issued {
+	keysOf := func(of identity, names func(keydir.Issued) []string) []string {
+		values := of.valuesOf(tags)
+		if !byName {
+			return []string{values}
+		}
+		return slice.Map(names(of.Issued), func(name string) string { return values + name })
+	}
+	question := fmt.Sprint(tags, byName)
+	if g.indexes[question] == nil {
+		g.indexes[question] = map[string][]int{}
+		for at, member := range g.identities {
+			for _, key := range keysOf(member, ownNames) {
+				g.indexes[question][key] = append(g.indexes[question][key], at)
+			}
 		}
 	}
-	return g.byValues[names][id.valuesOf(tags)]
+	found := slice.Map(keysOf(id, matchingNames), func(key string) []int { return g.indexes[question][key] })
+	return slice.Map(sorted.Set(found...), func(at int) keydir.Issued { return g.identities[at].Issued })
+}
+
+// ownNames returns the keys under which a user of a policy is indexed.
+func ownNames(i keydir.Issued) []string { return withValues(i, "name "+i.Name, "alias "+i.Alias) }
+
+// matchingNames returns the keys of the same user. Two listed users may share an alias, so an alias matches only a name.
+func matchingNames(i keydir.Issued) []string {
+	return withValues(i, "name "+i.Name, "alias "+i.Name, "name "+i.Alias)
+}
+
+// withValues adds the parameters of a minted user to its keys. They stay the same if a new order of the parameters changes the name.
+func withValues(i keydir.Issued, keys ...string) []string {
+	if i.Values == nil {
+		return keys
+	}
+	return append(keys, fmt.Sprintf("%#v", i.Values))
 }
 
 // mayHaveOmitted reports whether one of the tags is an optional parameter that id has no value for. Its absence may be what tells two
@@ -146,14 +182,6 @@ func (u *Users) mayHaveOmitted(id identity, tags []string) bool {
 
 // isListed reports whether apply has issued a credential for a user that a policy lists. Such a user keeps its name when its values change.
 func isListed(i keydir.Issued) bool { return i.Name != "" && i.Values == nil }
-
-// sameName is false for two users of a policy that have different names, because users of one profile may have the same tags. A minted
-// user also keeps its identity if only the order of its parameters, and so its name, has changed.
-func sameName(a, b keydir.Issued) bool {
-	unnamed := a.Name == "" || b.Name == ""
-	sameValues := a.Values != nil && reflect.DeepEqual(a.Values, b.Values)
-	return unnamed || sameValues || a.Name == b.Name || a.Name == b.Alias || a.Alias == b.Name
-}
 
 // Anonymous reports whether a credential has no tag that tells its user from the others of its profile.
 func (u *Users) Anonymous(i keydir.Issued) bool {

@@ -1,5 +1,5 @@
 // Package calloutsetup is what the targets of callout provision share: the request, the plan, and the keys and users of the service.
-// The targets are those of apply: internal/core/space, internal/core/apply/nsc and internal/core/apply/conf. See docs/design/keys.md#keys-of-the-callout.
+// The targets are those of apply: internal/core/apply/spacedir, internal/core/apply/nsc and internal/core/apply/conf. See docs/design/keys.md#keys-of-the-callout.
 package calloutsetup
 
 import (
