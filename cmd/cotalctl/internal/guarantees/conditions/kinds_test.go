@@ -24,8 +24,8 @@ var commands = map[condition.Kind]command{
 	}},
 	condition.Provision: {name: "provision", line: "provision space shop DIR SERVER"},
 	condition.Stores:    {name: "stores", line: "provision scoped extra --profile job DIR SERVER"},
-	condition.Backup: {name: "backup", line: "space backup shop --to @new-backups --recipient @backup.pub DIR SERVER", done: func(s *site, _ result) {
-		s.must("space restore shop --from @new-backups --dir @drill --plan")
+	condition.Backup: {name: "backup", line: "space backup shop --to @later --recipient @backup.pub DIR SERVER", done: func(s *site, _ result) {
+		s.must("space restore shop --from @later --dir @drill --plan")
 	}},
 	condition.Apply: {name: "apply", line: "apply @next.yaml --yes --out @creds DIR SERVER",
 		prepare: func(s *site) string {
@@ -66,7 +66,7 @@ var commands = map[condition.Kind]command{
 			s.Errorf("want web.ann in the output of %s", r)
 		}
 	}},
-	condition.Broker: {name: "broker", line: "broker config --name main --listen 127.0.0.1:-1 --store @new-store DIR", done: func(s *site, r result) {
+	condition.Broker: {name: "broker", line: "broker config --name main --listen 127.0.0.1:-1 --store @empty DIR", done: func(s *site, r result) {
 		if r.stdout != "" && s.url() != "" { // a server with a new store takes the place of the old one
 			s.restart(r.stdout)
 		}

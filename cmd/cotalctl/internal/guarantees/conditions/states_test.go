@@ -230,7 +230,9 @@ var states = map[condition.Condition]state{
 		// No command brings a policy into this condition, and apply needs a policy. The script restore_repeats has a real plane.
 		enter: func(s *site) {
 			s.deploy()
-			s.write(lockouts, `{"at":"2026-01-02T00:00:00Z","kind":"plane","operation":{}}`+"\n"+`{"at":"2026-01-01T00:00:00Z","kind":"restored"}`+"\n")
+			const retired = `{"at":"2026-01-02T00:00:00Z","kind":"plane","operation":{}}`
+			const restored = `{"at":"2026-01-01T00:00:00Z","kind":"restored"}`
+			s.write(lockouts, retired+"\n"+restored+"\n")
 		},
 		remedy: func(s *site) {
 			s.write(lockouts, rig.ReadText(s.T, s.path(lockouts))+`{"at":"2026-01-03T00:00:00Z","kind":"repeated"}`+"\n")
