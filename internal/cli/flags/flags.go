@@ -109,18 +109,28 @@ func (f ContractFlags) Choice() record.Choice {
 // is the space's own, it warns of the conditions in which the directory may mislead its reader.
 func (f ContractFlags) LoadFor(a *app.App, dir, name string, absent record.Absence) (*contract.Contract, *contract.Topology, string, error) {
 	c, t, name, err := f.LoadSilently(a, dir, name, absent)
-	if err != nil || name == "" || f.Contract != "" {
-		return c, t, name, err
-	}
-	d, err := record.OpenIfMade(dir)
-	if d != nil {
-		facts := condition.OfDirectory(d, a.Now(), name)
-		facts.Serving = func() bool { return d.Serving(a.Ctx) != nil }
-		for _, found := range condition.Read(facts, condition.View, condition.Warn) {
-			a.WarnOnce(found.String())
-		}
+	if err == nil && name != "" && f.Contract == "" {
+		WarnOfConditions(a, dir, name)
 	}
 	return c, t, name, err
+}
+
+// WarnOfConditions prints the findings of [ConditionsOfView].
+func WarnOfConditions(a *app.App, dir, space string) {
+	for _, found := range ConditionsOfView(a, dir, space) {
+		a.WarnOnce(found.String())
+	}
+}
+
+// ConditionsOfView returns the warnings for a command that only reads a space of the directory. The directory need not exist.
+func ConditionsOfView(a *app.App, dir, space string) condition.Set {
+	d, _ := record.OpenIfMade(dir) // the command reports a directory that it needs
+	if d == nil {
+		return nil
+	}
+	facts := condition.OfDirectory(d, a.Now(), space)
+	facts.Serving = func() bool { return d.Serving(a.Ctx) != nil }
+	return condition.Read(facts, condition.View, condition.Warn)
 }
 
 // LoadSilently is [ContractFlags.LoadFor] for a command that shows the conditions itself.

@@ -90,6 +90,9 @@ func (c *calloutServeCmd) service(a *app.App, p *serve.Process) (*service.Servic
 	if info, err := os.Stat(c.Keys); err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows" {
 		p.Log.Warn("the keys file is readable by all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
 	}
+	for _, found := range flags.ConditionsOfView(a, c.Dir, k.Space) {
+		p.Log.Warn(found.Err.Error(), "condition", found.Condition.String(), "hint", found.Remedy)
+	}
 	c.Topology = cmp.Or(c.Topology, k.Topology)
 	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), calloutkeys.ReaderFile))
 	load := asApplied(a, c.LoginsFlags, k, func(profiles []string) {

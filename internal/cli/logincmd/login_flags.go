@@ -77,6 +77,7 @@ func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
 	if c.Rules, err = file.Load(a); err != nil {
 		return err
 	}
+	flags.WarnOfConditions(a, f.Dir, c.Rules.Space)
 	rec, err := record.Read(f.Dir, c.Rules.Space)
 	keep := func(at target.State) {
 		if a.Work.State == nil {

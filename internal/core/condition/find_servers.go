@@ -78,7 +78,7 @@ func missedServers(f Facts, kind Kind, named bool) error {
 	switch kind {
 	case View:
 		return holds{fmt.Errorf("no broker is running on %s", dir), "name its servers with --server " + show.Word(strings.Join(missed, ","))}
-	case Backup:
+	case Backup, Move:
 		return holds{fmt.Errorf("no server runs on %s, and its streams are on %s", dir, strings.Join(missed, ", ")), name}
 	case Apply:
 		return holds{fact, name + ", or change only the directory with --offline"}

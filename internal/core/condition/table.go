@@ -60,6 +60,7 @@ type Rule byte
 const (
 	Ignore     Rule = '-'
 	Warn       Rule = 'W'
+	WarnAfter  Rule = 'A' // the command warns if the condition holds at its end
 	Repair     Rule = 'F' // the command ends the condition, and warns if it stops before that
 	FailAfter  Rule = 'X' // the command does its work, and then exits with 3
 	Refuse     Rule = 'R'
@@ -79,7 +80,7 @@ type row struct {
 var table = [Count]row{
 	ExternalOperator:    {"- - - - - - R R - - - - - R", "external-operator"},
 	Migrating:           {"R R R R R R R R R R R R W W", "migrating"},
-	NoServer:            {"- P P R R P P P P P P P - -", "no-server"},
+	NoServer:            {"- P P R R P P P P P R P - -", "no-server"},
 	NoConfiguredServer:  {"- - - - R P P P P P - - - -", "no-configured-server"},
 	ReplicasElsewhere:   {"- R R R R W W - W W R R - W", "replicas-elsewhere"},
 	ServersElsewhere:    {"- W W W W - - - - - W W - W", "servers-elsewhere"},
@@ -92,10 +93,10 @@ var table = [Count]row{
 	ApplyUnfinished:     {"W W W W F W - - - - W - W W", "apply-unfinished"},
 	Rotating:            {"- - - - - - - - - - - - - -", "rotating"},
 	SourceDiffers:       {"W - W W - - - - - W - - W -", "source-differs"},
-	FollowsBackup:       {"- W - - - - - - - - - F - -", "follows-backup"},
+	FollowsBackup:       {"- W - - - - - - - - - A - -", "follows-backup"},
 	RevocationsToRepeat: {"- - - - - - - - - - - - W W", "revocations-to-repeat"},
 	SystemCredsDue:      {"- - - - - - - - - - - - - -", "system-credentials-due"},
-	Relocated:           {"W F W W F F F F W W W F W W", "relocated"},
+	Relocated:           {"W F W W F F F F W W W A W W", "relocated"},
 }
 
 // String returns the condition's name.

@@ -13,7 +13,7 @@ import (
 
 // Each pair of a condition and a kind has a rule, and each condition a name and a finder.
 func TestEveryCellIsDecided(t *testing.T) {
-	rules := []Rule{Ignore, Warn, Repair, FailAfter, Refuse, RefuseWork}
+	rules := []Rule{Ignore, Warn, WarnAfter, Repair, FailAfter, Refuse, RefuseWork}
 	for c := range Condition(Count) {
 		cells := strings.Split(table[c].rules, " ")
 		if len(cells) != Kinds || c.String() == "" || finders[c] == nil {

@@ -72,7 +72,7 @@ func (s *Space) warnUnrepaired() {
 	}
 	f := condition.OfDirectory(s.Dir, s.Env.Now(), strings.Fields(s.Name)...)
 	f.Serving = s.Facts().Serving
-	condition.Read(f, s.Servers.kind, condition.Repair).Warn(s.Env.Notes)
+	condition.Read(f, s.Servers.kind, condition.Repair, condition.WarnAfter).Warn(s.Env.Notes)
 }
 
 // CompareRevisions fails with [keydir.ErrSuperseded] if another copy of the directory has changed an account of the space on the servers.

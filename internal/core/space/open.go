@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -70,7 +71,7 @@ func NewSpace(env *Env, req Request, p Purpose) *Space {
 func Open(env *Env, req Request, p Purpose) (*Space, error) {
 	s := NewSpace(env, req, p)
 	v := &s.Servers
-	running := func() error { return CheckRunning(env, req) }
+	running := func() error { return checkSource(env, req) }
 	check := func() error { return s.Check(v.kind) }
 	var steps []func() error
 	switch p {
@@ -143,4 +144,13 @@ func CheckRunning(env *Env, req Request) error {
 		return err
 	}
 	return exit.Failed(fmt.Errorf("no broker runs on %s", show.Path(req.Dir)), "start it, or name its servers")
+}
+
+// checkSource is [CheckRunning] for the source of a move. If earlier runs have named servers, its hint leads to them.
+func checkSource(env *Env, req Request) error {
+	stopped := CheckRunning(env, req)
+	if d, _ := record.OpenIfMade(req.Dir); stopped != nil && d != nil { // CheckRunning reports a directory that cannot be opened
+		return cmp.Or(condition.Refusal(condition.Facts{Dir: d, Reaches: condition.Nothing}, condition.Move), stopped)
+	}
+	return stopped
 }

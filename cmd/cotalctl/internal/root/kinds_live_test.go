@@ -25,6 +25,10 @@ import (
 // waitingServices issue nothing while their space is away, and wait for it. They exit with 0 when they are stopped.
 var waitingServices = []string{"plane evictor", "plane serve"}
 
+// withoutService has the exit codes of the commands that warn, and then fail because no plane or callout runs.
+var withoutService = map[string]int{"endpoint remove": 1, "endpoint takeover": 1, "login revoke": 3, "principal grant": 1, "principal retire": 1,
+	"principal takeover": 1}
+
 // TestCommandsWhileMigrating checks commandKinds in the one condition that concerns every kind.
 func TestCommandsWhileMigrating(t *testing.T) {
 	t.Parallel()
@@ -38,6 +42,7 @@ func TestCommandsWhileMigrating(t *testing.T) {
 				rule := condition.RuleOf(condition.Migrating, use.kind)
 				code, said := runWhileMigrating(t, work, line)
 				want := map[condition.Rule]int{condition.Refuse: 3, condition.Warn: 0}[rule]
+				want = max(want, withoutService[name])
 				if slices.Contains(waitingServices, name) {
 					want = 0
 				}

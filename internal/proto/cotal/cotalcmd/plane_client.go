@@ -24,6 +24,7 @@ func (f PlaneFlags) Client(a *app.App) (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	flags.WarnOfConditions(a, f.Dir, record.Space)
 	return api.Operator(dir.Path(), record.Space), nil
 }
 

@@ -3,6 +3,7 @@
 package changes
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 
@@ -46,7 +47,9 @@ func (s *site) wantRefused(t *guarantee.T, reasons ...string) {
 	if run := s.job().want(0, 3); run.code == 0 || !run.names(reasons...) {
 		t.Violated("got exit %d, want a refusal with one of %q", run.code, reasons)
 	}
-	if diff := gocmp.Diff(before, s.everything()); diff != "" {
+	after := s.everything()
+	maps.DeleteFunc(after, func(path, _ string) bool { return before[path] == "" && filepath.Base(path) == "superseded.lock" }) // it warns later runs
+	if diff := gocmp.Diff(before, after); diff != "" {
 		t.Violated("the run has changed something (-before +after):\n%s", diff)
 	}
 }

@@ -70,6 +70,9 @@ func (c cell) check() {
 		c.startOwn()
 	}
 	rule := condition.RuleOf(c.condition, c.kind)
+	if c.condition == condition.Superseded && c.kind == condition.Stores { // a policy has no principals, and provision scoped changes an account
+		rule = condition.Refuse
+	}
 	if rule == condition.Refuse || rule == condition.RefuseWork {
 		c.checkRefusal(line, rule)
 		return
@@ -78,7 +81,7 @@ func (c cell) check() {
 	switch rule {
 	case condition.FailAfter:
 		c.want(r, 3, true)
-	case condition.Warn:
+	case condition.Warn, condition.WarnAfter:
 		c.want(r, 0, true)
 	case condition.Repair, condition.Ignore:
 		c.want(r, 0, false)

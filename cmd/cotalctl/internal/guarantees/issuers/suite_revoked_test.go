@@ -291,9 +291,13 @@ func renamedProfile(t *guarantee.T, h harness) {
 // otherParams edits the rule so that a revoked person gets another name.
 func otherParams(t *guarantee.T, h harness) {
 	h.start(setup{provider: true})
-	fill := func(template string) outcome {
+	fill := func(template string) (applied outcome) {
 		h.edit(loginsFile, `user: ".*"`, `user: "`+template+`"`)
-		return h.must(h.apply())
+		natstest.Until(t, "the callout has the rule", func() bool { // apply waits only for the policy
+			applied = h.must(h.apply())
+			return !applied.says("has other rules")
+		})
+		return applied
 	}
 	fill("{sub}")
 	john := h.admit("john-doe")
