@@ -21,23 +21,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/dev/test/must"
 )
 
-// TestOneSpaceConstructor also limits the type's methods. Other packages cannot fill a Space, so only its own is read.
+// Other packages cannot fill a Space, so TestOneSpaceConstructor reads only its own.
 func TestOneSpaceConstructor(t *testing.T) {
 	t.Parallel()
-	const mostMethods = 170
 	isSpace := func(e ast.Expr) bool { return e != nil && strings.TrimLeft(types.ExprString(e), "[]*") == "Space" }
 	var built []string
-	methods := 0
 	for _, file := range must.Get(filepath.Glob(filepath.Join(root(t), "internal/core/space/*.go"))) {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
 		}
 		for n := range ast.Preorder(must.Get(parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution))) {
 			switch n := n.(type) {
-			case *ast.FuncDecl:
-				if n.Recv != nil && isSpace(n.Recv.List[0].Type) {
-					methods++
-				}
 			case *ast.CompositeLit:
 				if isSpace(n.Type) {
 					built = append(built, filepath.Base(file))
@@ -52,9 +46,60 @@ func TestOneSpaceConstructor(t *testing.T) {
 	if diff := cmp.Diff([]string{"open.go"}, built); diff != "" {
 		t.Errorf("places that build a Space; use Open (-want +got):\n%s", diff)
 	}
-	if methods == 0 || methods > mostMethods {
-		t.Errorf("methods of Space: got %d, want 1 to %d", methods, mostMethods)
+}
+
+// TestTypesOfASpaceAreSmall limits the methods of each type in the packages that work on a space. Those of embedded types count too.
+func TestTypesOfASpaceAreSmall(t *testing.T) {
+	t.Parallel()
+	const mostMethods = 60
+	own := map[string]int{}
+	embedded := map[string][]string{}
+	for _, dir := range strings.Fields("accounts apply/spacedir condition keydir minted minting record revoke rotate servicehandle space transfer") {
+		name := func(e ast.Expr) string {
+			text := strings.TrimPrefix(types.ExprString(e), "*")
+			if strings.Contains(text, ".") {
+				return text
+			}
+			return path.Base(dir) + "." + text
+		}
+		for _, file := range must.Get(filepath.Glob(filepath.Join(root(t), "internal/core", dir, "*.go"))) {
+			if strings.HasSuffix(file, "_test.go") {
+				continue
+			}
+			for n := range ast.Preorder(must.Get(parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution))) {
+				if f, is := n.(*ast.FuncDecl); is && f.Recv != nil {
+					own[name(f.Recv.List[0].Type)]++
+				}
+				if spec, is := n.(*ast.TypeSpec); is {
+					embedded[name(spec.Name)] = slice.Map(embeddedIn(spec), name)
+				}
+			}
+		}
 	}
+	var methods func(string) int
+	methods = func(name string) int {
+		n := own[name]
+		for _, inner := range embedded[name] {
+			n += methods(inner)
+		}
+		return n
+	}
+	large := slice.Filter(sorted.Keys(embedded), func(name string) bool { return methods(name) > mostMethods })
+	if diff := cmp.Diff([]string{"keydir.Dir"}, large); diff != "" { // that type is released
+		t.Errorf("types with more than %d methods (-want +got):\n%s", mostMethods, diff)
+	}
+	t.Logf("Space has %d methods, Servers %d and importer %d", methods("space.Space"), methods("space.Servers"), methods("transfer.importer"))
+}
+
+func embeddedIn(spec *ast.TypeSpec) (all []ast.Expr) {
+	if s, is := spec.Type.(*ast.StructType); is {
+		for _, field := range s.Fields.List {
+			if field.Names == nil {
+				all = append(all, field.Type)
+			}
+		}
+	}
+	return all
 }
 
 var (
