@@ -25,7 +25,7 @@ func TagOf(i keydir.Issued, name string) string {
 	return ""
 }
 
-// holderName returns the shortest name that tells a credential's user from all others.
+// holderName returns a short name for a credential's user: the user's name, or else the principal, or else the profile.
 func holderName(i keydir.Issued) string { return cmp.Or(i.Name, TagOf(i, "principal"), i.Profile) }
 
 // HolderNames returns the distinct short names of the users of some credentials, sorted.
@@ -42,8 +42,8 @@ func PrintedName(c *contract.Contract, i keydir.Issued) string {
 	return strings.TrimSpace(i.Profile + " " + strings.Join(values, "."))
 }
 
-// NamesOf returns the names by which a credential of a contract is found: as printed, without the profile, and the values of single tags.
-// The last name has the values of the tags as they were minted, which finds the credential after its parameters were renamed.
+// NamesOf returns the names by which a credential of a contract can be found: the printed name, that name without the profile, and the values of
+// single tags. The last name joins all tag values as they were minted, so it still matches after parameters were renamed.
 func NamesOf(c *contract.Contract, i keydir.Issued) []string {
 	printed := PrintedName(c, i)
 	_, values, _ := strings.Cut(printed, " ")
@@ -86,7 +86,7 @@ func RevokedListedUsers(s record.Loaded) []string {
 	return slice.Filter(sorted.Keys(listed), func(name string) bool { return listed[name].Revoked })
 }
 
-// listedUsers returns nil if users.json cannot be read, because the log must not fail a change.
+// listedUsers returns the users that the policy lists, or nil if users.json is unreadable, because logging must not make a change fail.
 func listedUsers(s record.Loaded) map[string]*keydir.Member {
 	listed, _ := s.Dir.Roster(s.Name)
 	return cmp.Or(listed, &keydir.Roster{}).Users

@@ -22,13 +22,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Overprivileged is a valid credential that has a permission or a term of login which the space's contract no longer gives.
+// Overprivileged is a valid credential with a permission or a login term (such as its lifetime) that the space's contract no longer gives.
 type Overprivileged struct {
 	keydir.Issued
-	Name string // as cotalctl users prints it
-	Lost string // such as: row X, which allows publish a.b
+	Name string // the name that cotalctl users prints
+	Lost string // what the credential has in excess of the contract, such as "row X (publish a.b)"
 }
 
+// String describes the credential in one line.
 func (o Overprivileged) String() string {
 	until := "with no expiry"
 	if o.Expires != credential.Never {
@@ -37,10 +38,10 @@ func (o Overprivileged) String() string {
 	return fmt.Sprintf("%s (%s) keeps %s, %s", o.Name, o.User, o.Lost, until)
 }
 
-// RevokeCommand returns the command that revokes the outdated credentials of a space.
+// RevokeCommand returns the command that revokes the overprivileged credentials of a space.
 func RevokeCommand(space string) string { return "cotalctl revoke --outdated --space " + space }
 
-// OverprivilegedIn returns the outdated credentials of a space, by the contract that it was last provisioned with.
+// OverprivilegedIn returns the credentials of a space that exceed the contract that the space was last provisioned with.
 func OverprivilegedIn(d *keydir.Dir, space string, now time.Time) ([]Overprivileged, error) {
 	rec, err := record.Read(d.Path(), space)
 	if err != nil {
@@ -60,15 +61,15 @@ func OverprivilegedIn(d *keydir.Dir, space string, now time.Time) ([]Overprivile
 	return OverprivilegedUnder(d, rec, next, rec.Contract, now)
 }
 
-// OverprivilegedUnder compiles each credential of another version again, with that version and with next. If next is nil, it is loaded when needed. A
-// scoped key's users follow the contract in all but their lifetime.
-func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contract, version string, now time.Time) (found []Overprivileged, err error) {
+// OverprivilegedUnder returns the credentials that exceed the contract next, whose version is given; a nil next is loaded when needed. It compiles
+// each credential of another version with both contracts. For a scoped key's users, which follow the contract, only the lifetime can differ.
+func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contract, version string, now time.Time) ([]Overprivileged, error) {
 	stored, err := keydir.ContractsOf(rec.Dir, rec.Space)
-	kept, _ := source.ReadDir(keydir.ContractPath(rec.Dir, rec.Space, ""))
+	storedVersions, _ := source.ReadDir(keydir.ContractPath(rec.Dir, rec.Space, ""))
 	if err != nil {
 		return nil, err
 	}
-	unchanged := len(kept) == 1 && stored.Current == version
+	unchanged := len(storedVersions) == 1 && stored.Current == version
 	if unchanged && len(rec.Scoped) == 0 {
 		return nil, nil
 	}
@@ -83,7 +84,7 @@ func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contra
 		return slices.ContainsFunc(rec.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
 	}
 	issued, err = StillValid(d, rec.Space, slice.Filter(issued, func(i keydir.Issued) bool {
-		if i.Account == d.SystemAccount() { // all spaces share it, and mint issues no user of it
+		if i.Account == d.SystemAccount() { // all spaces share the system account, and mint issues none of its users
 			return false
 		}
 		return scoped(i) || !unchanged && cmp.Or(i.Contract, stored.First) != version
@@ -94,7 +95,8 @@ func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contra
 	if err != nil {
 		return nil, err
 	}
-	versions := map[string]func() (*contract.Contract, error){}
+	var found []Overprivileged
+	load := map[string]func() (*contract.Contract, error){}
 	for _, i := range issued {
 		if scoped(i) {
 			if beyond := termsBeyond(next, next, i); len(beyond) > 0 {
@@ -102,15 +104,15 @@ func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contra
 			}
 			continue
 		}
-		under := cmp.Or(i.Contract, stored.First)
-		if versions[under] == nil {
-			versions[under] = sync.OnceValues(func() (*contract.Contract, error) { return record.ContractOf(record.AtEarlierVersion(rec, under)) })
+		id := cmp.Or(i.Contract, stored.First) // the version that the credential was minted with
+		if load[id] == nil {
+			load[id] = sync.OnceValues(func() (*contract.Contract, error) { return record.ContractOf(record.AtEarlierVersion(rec, id)) })
 		}
-		was, err := versions[under]()
+		earlier, err := load[id]()
 		o := Overprivileged{Issued: i, Name: i.Profile, Lost: "the permissions of a version of the contract that cannot be read"}
 		if err == nil {
-			o.Name = PrintedName(was, i)
-			o.Lost = strings.TrimSuffix(strings.Join(append(termsBeyond(was, next, i), LostBy(was, next, rec, i)), ", "), ", ")
+			o.Name = PrintedName(earlier, i)
+			o.Lost = strings.TrimSuffix(strings.Join(append(termsBeyond(earlier, next, i), LostBy(earlier, next, rec, i)), ", "), ", ")
 		}
 		if o.Lost != "" {
 			found = append(found, o)
@@ -119,12 +121,12 @@ func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contra
 	return found, nil
 }
 
-// termsBeyond names the terms of a credential, which was minted under was, that exceed its profile in next.
-func termsBeyond(was, next *contract.Contract, i keydir.Issued) (beyond []string) {
-	if was.Profiles[i.Profile] == nil || next.Profiles[i.Profile] == nil {
+// termsBeyond lists the login terms of a credential that exceed its profile in next. The credential was minted with the contract earlier.
+func termsBeyond(earlier, next *contract.Contract, i keydir.Issued) (beyond []string) {
+	if earlier.Profiles[i.Profile] == nil || next.Profiles[i.Profile] == nil {
 		return nil
 	}
-	terms := contract.LoginTerms(was.Profiles[i.Profile])
+	terms := contract.LoginTerms(earlier.Profiles[i.Profile])
 	terms.Lifetime = 0
 	if i.Expires != credential.Never {
 		terms.Lifetime = time.Duration(i.Expires-i.IssuedAt) * time.Second
@@ -138,10 +140,10 @@ func termsBeyond(was, next *contract.Contract, i keydir.Issued) (beyond []string
 	return beyond
 }
 
-// LostBy names each row that gives a credential more under was than it has under next, or returns "". A record of an earlier release
-// lacks the parameters, so samples stand in for them.
-func LostBy(was, next *contract.Contract, rec record.Record, i keydir.Issued) string {
-	p := was.Profiles[i.Profile]
+// LostBy names each row that gives a credential more in the contract earlier than in the contract next, or returns "". Earlier releases did not
+// record a credential's parameters, so LostBy uses sample values for such a record.
+func LostBy(earlier, next *contract.Contract, rec record.Record, i keydir.Issued) string {
+	p := earlier.Profiles[i.Profile]
 	if p == nil {
 		return ""
 	}
@@ -150,12 +152,12 @@ func LostBy(was, next *contract.Contract, rec record.Record, i keydir.Issued) st
 	}
 	inputs := []compile.Input{jwtplan.Fixed(keydir.ScopedKey{Params: i.Values}, rec.Space, nil)}
 	if i.Contract == "" {
-		inputs = slice.Map(compile.Samples(was, p, rec.Space, 0), func(s compile.Sample) compile.Input { return s.Input })
+		inputs = slice.Map(compile.Samples(earlier, p, rec.Space, 0), func(s compile.Sample) compile.Input { return s.Input })
 	}
 	var lost []string
 	conditional := false
 	named := map[*contract.Row]bool{}
-	note := func(format string, g compile.Grant) {
+	addRow := func(format string, g compile.Grant) {
 		if !named[g.Row] {
 			named[g.Row] = true
 			conditional = conditional || len(g.Row.When)+len(g.Row.Each) > 0
@@ -165,7 +167,7 @@ func LostBy(was, next *contract.Contract, rec record.Record, i keydir.Issued) st
 	compared := false
 	for _, in := range inputs {
 		in.UserKey = i.User
-		had, err := grantsUnder(was, rec.Topology, i.Profile, in)
+		had, err := grantsUnder(earlier, rec.Topology, i.Profile, in)
 		if err != nil {
 			continue
 		}
@@ -175,11 +177,11 @@ func LostBy(was, next *contract.Contract, rec record.Record, i keydir.Issued) st
 			return "the permissions for parameters that profile " + i.Profile + " no longer takes"
 		}
 		for _, account := range sorted.Keys(had) {
-			for _, kept := range compare.Grants(has[account], had[account]) {
-				if kept.Deny == nil {
-					note("row %s (%s %s)", kept.Allow)
+			for _, excess := range compare.Grants(has[account], had[account]) {
+				if excess.Deny == nil {
+					addRow("row %s (%s %s)", excess.Allow)
 				} else {
-					note("what row %s now denies (%s %s)", *kept.Deny)
+					addRow("what row %s now denies (%s %s)", *excess.Deny)
 				}
 			}
 		}
@@ -193,7 +195,7 @@ func LostBy(was, next *contract.Contract, rec record.Record, i keydir.Issued) st
 	return strings.Join(lost, ", ")
 }
 
-// grantsUnder is [needs.Grants] for the name of a topology.
+// grantsUnder calls [needs.Grants] with the topology of the given name.
 func grantsUnder(c *contract.Contract, topology, profile string, in compile.Input) (map[string][]compile.Grant, error) {
 	t, ok := c.Topology(topology)
 	if !ok {

@@ -18,11 +18,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Principal is a principal with a valid credential, and the durables that the newest one relies on.
+// Principal is a principal that has a valid credential, together with the durables that its newest credential uses.
 type Principal struct {
-	Name        string   // as cotalctl users prints it
-	Flags       string   // give a command its parameters, each after a space
-	Own, Shared []string // names of durables; the shared ones outlive it
+	Name        string   // the name that cotalctl users prints
+	Flags       string   // the command-line flags that set its parameters; a space precedes each flag
+	Own, Shared []string // names of durables; the shared durables remain when the principal is removed
 }
 
 // Principals returns the principals whose credentials are recorded with their parameters.
@@ -45,14 +45,14 @@ func Principals(d *keydir.Dir, c *contract.Contract, t *contract.Topology, space
 		in := jwtplan.Fixed(keydir.ScopedKey{Params: i.Values}, space, nil)
 		in.UserKey = compile.PlaceholderKey
 		own, shared, err := provision.DurableNames(&provision.Space{Contract: c, Topology: t, Name: space}, record.Principal, in)
-		if err == nil && len(own) > 0 { // after an error the contract no longer takes its parameters, which D047 reports
+		if err == nil && len(own) > 0 { // an error means that the contract no longer accepts the parameters; check D047 reports that
 			byDurable[own[0]] = Principal{Name: PrintedName(c, i), Flags: paramFlags(i.Values), Own: own, Shared: shared}
 		}
 	}
 	return sorted.Values(byDurable), nil
 }
 
-// paramFlags returns the flags that state recorded parameters, or a placeholder for the file if --set cannot state them.
+// paramFlags returns the --set flags for recorded parameters. If --set cannot express a value, it returns -f with a placeholder for a file.
 func paramFlags(values map[string]any) (flags string) {
 	for _, name := range sorted.Keys(values) {
 		text, fits := Setting(values[name])
@@ -66,7 +66,7 @@ func paramFlags(values map[string]any) (flags string) {
 	return flags
 }
 
-// Setting returns a recorded parameter as --set takes it. fits is false if only a file can state it.
+// Setting formats a recorded parameter as a value for --set. fits is false if only a parameter file can express the value.
 func Setting(value any) (text string, fits bool) {
 	switch v := value.(type) {
 	case nil:
@@ -76,8 +76,8 @@ func Setting(value any) (text string, fits bool) {
 	case []any:
 		var items []string
 		for _, item := range v {
-			text, is := item.(string)
-			if !is {
+			text, isString := item.(string)
+			if !isString {
 				return "", false
 			}
 			items = append(items, text)

@@ -17,17 +17,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
+// NamedLogin describes a credential for the change log, under its user's name.
 func NamedLogin(c *contract.Contract, i keydir.Issued) apply.Login {
 	login := changelog.LoginOf(i)
 	login.Name = cmp.Or(i.Name, PrintedName(c, i))
 	return login
 }
 
-// MintedLogin adds the parameters. The record of an earlier release may have them only as tags.
+// MintedLogin is like [NamedLogin], and adds the account and the parameters. Earlier releases may have recorded the parameters only as tags.
 func MintedLogin(c *contract.Contract, i keydir.Issued) apply.Login {
 	login := NamedLogin(c, i)
 	login.Account = i.Placed
-	if login.Values = i.Values; i.Values == nil {
+	login.Values = i.Values
+	if i.Values == nil {
 		login.Values = map[string]any{}
 		for _, param := range cmp.Or(c.Profiles[i.Profile], &contract.Profile{}).Params {
 			if value := TagOf(i, param.Name); value != "" && param.Type.Kind != contract.TypeList {
@@ -38,7 +40,7 @@ func MintedLogin(c *contract.Contract, i keydir.Issued) apply.Login {
 	return login
 }
 
-// LoginsIn returns the credentials of a space that work, without those of listed users, and its contract as the log names it.
+// LoginsIn returns the valid credentials of a space, except those of listed users. version identifies the contract in the change log.
 func LoginsIn(dir, space string, c *contract.Contract, now time.Time) (_ []apply.Login, version string, err error) {
 	d, rec, err := record.Open(dir, space)
 	if err != nil {
@@ -48,16 +50,16 @@ func LoginsIn(dir, space string, c *contract.Contract, now time.Time) (_ []apply
 	if err != nil {
 		return nil, "", err
 	}
-	roster, err := d.Roster(space)
+	users, err := d.Roster(space)
 	if err != nil {
 		return nil, "", err
 	}
-	listed := slice.Group(roster.Records(), ID)
+	listed := slice.Group(users.Records(), ID)
 	records, err = StillValid(d, space, slice.Filter(records, func(i keydir.Issued) bool { return listed[ID(i)] == nil }))
 	return slice.Map(records, func(i keydir.Issued) apply.Login { return MintedLogin(c, i) }), record.ContractID(rec), err
 }
 
-// StillValid returns the credentials whose signing key is trusted, and which are not revoked. A revocation that waits counts.
+// StillValid returns the credentials that are not revoked and whose signing key is trusted. A revocation that waits to be applied also counts.
 func StillValid(d *keydir.Dir, space string, records []keydir.Issued) ([]keydir.Issued, error) {
 	if len(records) == 0 {
 		return nil, nil
@@ -80,7 +82,7 @@ func RevokedBy(sets []keydir.RevocationSet, i keydir.Issued) bool {
 	return slices.ContainsFunc(sets, func(set keydir.RevocationSet) bool { return set.Revokes(i) })
 }
 
-// Valid returns the space's credentials that work, as far as the records can be read.
+// Valid returns the space's valid credentials. It ignores errors in reading the records.
 func Valid(s record.Loaded, now time.Time) []keydir.Issued {
 	records, _ := s.Dir.Issued(s.Name, now)
 	records, _ = StillValid(s.Dir, s.Name, records)

@@ -20,36 +20,36 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// Batch writes many credential files of one space. Repeating a killed run mints no credential twice.
+// Batch writes many credential files of one space. If a run is killed and repeated, no credential is minted twice.
 type Batch struct {
 	opened  *run
-	records func() (map[issuedAt]bool, error)
+	records func() (map[recordKey]bool, error) // the unexpired credentials on record; read once
 }
 
-type issuedAt struct {
+type recordKey struct {
 	user    string
 	expires int64
 }
 
 // OpenBatch opens a space for minting.
-func OpenBatch(b *space.Batch, dir, space string) (*Batch, error) {
-	m, err := openMinting(b.ForSpace(), keydir.Open, dir, space)
+func OpenBatch(parent *space.Batch, dir, name string) (*Batch, error) {
+	m, err := openRun(parent.ForSpace(), keydir.Open, dir, name)
 	if err != nil {
 		return nil, err
 	}
-	m.later = true
-	return &Batch{opened: m, records: sync.OnceValues(func() (map[issuedAt]bool, error) {
+	m.deferRecord = true
+	return &Batch{opened: m, records: sync.OnceValues(func() (map[recordKey]bool, error) {
 		all, err := m.dir.Issued(m.record.Space, m.env.Now())
-		out := map[issuedAt]bool{}
+		out := map[recordKey]bool{}
 		for _, i := range all {
-			out[issuedAt{i.User, i.Expires}] = true
+			out[recordKey{i.User, i.Expires}] = true
 		}
 		return out, err
 	})}, nil
 }
 
 // Contract returns the space's contract.
-func (g *Batch) Contract() *contract.Contract { return g.opened.contract }
+func (b *Batch) Contract() *contract.Contract { return b.opened.contract }
 
 func (m *run) accountsByKey() (map[string]*keydir.Account, error) {
 	byName, err := m.loaded().AccountsByName()
@@ -72,21 +72,21 @@ func Revoked(file, user string) error {
 	return exit.Refused(&RevokedError{file, user}, "remove the line; to admit the user again, delete the file")
 }
 
-// Mint signs the credential for r.Out. It must not be handed out before Commit. If the file already has an equal credential that is current
-// and recorded, Mint returns that one with Kept set.
-func (g *Batch) Mint(r Request) (*Minted, error) {
-	m := *g.opened
-	if held := credential.ClaimsIn(r.Out); held != nil {
+// Mint signs the credential for r.Out. The caller must not hand it out before [Batch.Commit]. If the file already has an equal credential that is
+// recorded and needs no renewal, Mint returns the existing credential with Kept set.
+func (b *Batch) Mint(r Request) (*Minted, error) {
+	m := *b.opened
+	if existing := credential.ClaimsIn(r.Out); existing != nil {
 		m.replaces = true
-		if kept, err := g.keep(r, held); kept != nil || err != nil {
+		if kept, err := b.keepIfCurrent(r, existing); kept != nil || err != nil {
 			return kept, err
 		}
 	}
-	if left, ok := files.Leftover(r.Out); ok && r.KeyFile == "" { // a killed run may have recorded this key
+	if stagedFile, ok := files.Leftover(r.Out); ok && r.KeyFile == "" { // a killed run may have recorded this key
 		m := m
-		if m.seed, m.key, _ = credential.ReadUserKey(left); m.key != "" {
+		if m.seed, m.key, _ = credential.ReadUserKey(stagedFile); m.key != "" {
 			m.resumed = true
-			if out, err := m.mint(r); err == nil && g.unrevoked(m.key) {
+			if out, err := m.mint(r); err == nil && b.isUnrevoked(m.key) {
 				return out, nil
 			}
 		}
@@ -94,8 +94,8 @@ func (g *Batch) Mint(r Request) (*Minted, error) {
 	return m.mint(r)
 }
 
-func (g *Batch) unrevoked(user string) bool {
-	accounts, err := g.opened.accounts()
+func (b *Batch) isUnrevoked(user string) bool {
+	accounts, err := b.opened.accounts()
 	for _, acc := range accounts {
 		if _, revoked := acc.RevokedByKey(user); revoked {
 			return false
@@ -104,40 +104,40 @@ func (g *Batch) unrevoked(user string) bool {
 	return err == nil
 }
 
-// keep returns the file's credential if it still satisfies r, or nil. It signs r with the file's key and compares the two.
-func (g *Batch) keep(r Request, held *jwt.UserClaims) (*Minted, error) {
-	accounts, err := g.opened.accounts()
+// keepIfCurrent returns the file's credential if it still satisfies r, or else nil. To compare, it signs r again with the same user key.
+func (b *Batch) keepIfCurrent(r Request, existing *jwt.UserClaims) (*Minted, error) {
+	accounts, err := b.opened.accounts()
 	if err != nil {
 		return nil, err
 	}
-	if acc := accounts[held.IssuerAccount]; acc != nil {
-		if at, revoked := acc.RevokedByKey(held.Subject); revoked && at >= held.IssuedAt {
-			return nil, Revoked(r.Out, held.Subject)
-		} else if acc.Claims.IsClaimRevoked(held) { // revoked by "*", after which every user needs a new credential
+	if acc := accounts[existing.IssuerAccount]; acc != nil {
+		if at, revoked := acc.RevokedByKey(existing.Subject); revoked && at >= existing.IssuedAt {
+			return nil, Revoked(r.Out, existing.Subject)
+		} else if acc.Claims.IsClaimRevoked(existing) { // revoked by "*", after which every user needs a new credential
 			return nil, nil
 		}
 	}
-	if held.Expires == 0 { // the record has a time
-		held.Expires = held.IssuedAt + int64(contract.Forever/time.Second)
+	if existing.Expires == 0 { // the record has an expiry time even if the JWT never expires
+		existing.Expires = existing.IssuedAt + int64(contract.Forever/time.Second)
 	}
-	records, err := g.records()
-	if err != nil || !records[issuedAt{held.Subject, held.Expires}] || !lasts(held, g.opened.env.Now()) {
+	records, err := b.records()
+	if err != nil || !records[recordKey{existing.Subject, existing.Expires}] || !hasTimeLeft(existing, b.opened.env.Now()) {
 		return nil, err
 	}
 	if r.KeyFile == "" {
-		r.User = held.Subject
+		r.User = existing.Subject
 	}
-	again, err := g.opened.mint(r)
-	if err != nil || !sameGrant(held, again.claims) {
+	fresh, err := b.opened.mint(r)
+	if err != nil || !sameGrant(existing, fresh.claims) {
 		return nil, err
 	}
-	again.Kept, again.Text = true, nil
-	again.Credential = &mint.Credential{PublicKey: held.Subject, IssuedAt: held.IssuedAt, Expires: held.Expires}
-	return again, nil
+	fresh.Kept, fresh.Text = true, nil
+	fresh.Credential = &mint.Credential{PublicKey: existing.Subject, IssuedAt: existing.IssuedAt, Expires: existing.Expires}
+	return fresh, nil
 }
 
-// lasts reports whether at least a third of the lifetime is left. apply uses the same rule for listed users.
-func lasts(c *jwt.UserClaims, now time.Time) bool {
+// hasTimeLeft reports whether at least a third of the lifetime is left. apply uses the same rule for listed users.
+func hasTimeLeft(c *jwt.UserClaims, now time.Time) bool {
 	return 3*(c.Expires-now.Unix()) >= c.Expires-c.IssuedAt
 }
 
@@ -147,27 +147,28 @@ func sameGrant(a, b *jwt.UserClaims) bool {
 		reflect.DeepEqual(a.User, b.User)
 }
 
-// Current reports whether a credential minted elsewhere needs no renewal: the current key signed it, it is not revoked, a third of its
-// lifetime is left, and its lifetime is ttl unless ttl is 0.
-func (g *Batch) Current(c *jwt.UserClaims, ttl time.Duration) (bool, error) {
-	accounts, err := g.opened.accounts()
+// Current reports whether a credential minted elsewhere needs no renewal. That is so if the current key signed it, it is not revoked, a third of its
+// lifetime is left, and its lifetime equals ttl. A ttl of 0 matches every lifetime.
+func (b *Batch) Current(c *jwt.UserClaims, ttl time.Duration) (bool, error) {
+	accounts, err := b.opened.accounts()
 	acc := accounts[c.IssuerAccount]
-	return acc != nil && acc.Signing == c.Issuer && !acc.Claims.IsClaimRevoked(c) && lasts(c, g.opened.env.Now()) &&
+	return acc != nil && acc.Signing == c.Issuer && !acc.Claims.IsClaimRevoked(c) && hasTimeLeft(c, b.opened.env.Now()) &&
 		(ttl == 0 || c.Expires-c.IssuedAt == int64(ttl/time.Second)), err
 }
 
-// Commit writes the files of credentials that are not Kept, and returns an error for each. It stages each seed in a temporary file, records
-// all credentials, and then writes the files. A run after a kill reuses the staged seeds.
-func (g *Batch) Commit(all []*Minted) []error {
+// Commit writes the files of the credentials, none of which may be Kept, and returns an error or nil for each. It first stages each seed in a
+// temporary file, then records all credentials, and then writes the files. After a kill, the next run reuses the staged seeds.
+func (b *Batch) Commit(all []*Minted) []error {
 	errs := make([]error, len(all))
 	var staged []*Minted
 	var list []files.File
 	for i, m := range all {
 		if errs[i] = m.stage(); errs[i] == nil {
-			staged, list = append(staged, m), append(list, files.File{Path: m.from.Out, Data: m.Text, Staged: true})
+			staged = append(staged, m)
+			list = append(list, files.File{Path: m.from.Out, Data: m.Text, Staged: true})
 		}
 	}
-	written := slices.Repeat([]error{g.record(staged)}, len(list))
+	written := slices.Repeat([]error{b.record(staged)}, len(list))
 	if len(list) > 0 && written[0] == nil {
 		written = files.ReplaceAll(list)
 	}
@@ -190,7 +191,7 @@ func (m *Minted) stage() error {
 	return files.Stage(m.from.Out, seed)
 }
 
-func (g *Batch) record(all []*Minted) error {
+func (b *Batch) record(all []*Minted) error {
 	if len(all) == 0 {
 		return nil
 	}
@@ -200,8 +201,8 @@ func (g *Batch) record(all []*Minted) error {
 			resumed = append(resumed, m.record)
 		}
 	}
-	if err := g.opened.putOnRecord(all...); err != nil || len(resumed) == 0 {
+	if err := b.opened.recordAll(all...); err != nil || len(resumed) == 0 {
 		return err
 	}
-	return g.opened.dir.DropEarlier(g.opened.record.Space, resumed)
+	return b.opened.dir.DropEarlier(b.opened.record.Space, resumed)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 )
 
-// inbox returns the profile's inbox prefix, or else one derived from the permissions. "" means the clients' default, _INBOX.
+// inbox returns the inbox prefix that the profile states, or else a prefix derived from the permissions. "" means the clients' default, _INBOX.
 func (m *run) inbox(claims *jwt.UserClaims, scope *jwt.UserScope, in compile.Input) (string, error) {
 	if len(m.profile.Inbox.Parts) == 0 {
 		return inboxOf(claims, scope, connectionID(m.profile, in, claims.Subject)), nil
@@ -26,7 +26,7 @@ func (m *run) inbox(claims *jwt.UserClaims, scope *jwt.UserScope, in compile.Inp
 	return prefix, err
 }
 
-// connectionID returns the value given for a parameter that defaults to the user's key, or else the key.
+// connectionID returns the value of a parameter whose default is the user's key. If no such value was given, it returns key.
 func connectionID(p *contract.Profile, in compile.Input, key string) string {
 	for _, param := range p.Params {
 		if given, _ := in.Values[param.Name].(string); given != "" && param.Default == contract.DefaultUserKey {
@@ -66,7 +66,7 @@ func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope, id string) string {
 type Consumer struct {
 	Stream, Name string
 	Create       bool   // the client creates it
-	Filter       string // the filter that the client must then use; "": any
+	Filter       string // the filter that the client must create it with; "" allows any filter
 }
 
 // consumers reads the consumers of the profile's consume lines from the user's grants.
@@ -107,7 +107,7 @@ func (m *Minted) ClientURL() (string, error) {
 			byType[via] = append(byType[via], url)
 		}
 	}
-	if urls = byType[contract.ViaStandard]; urls == nil { // a client cannot mix the two
+	if urls = byType[contract.ViaStandard]; urls == nil { // a client cannot mix standard and WebSocket URLs
 		urls = byType[contract.ViaWebSocket]
 	}
 	return strings.Join(urls, ","), nil
@@ -117,14 +117,14 @@ func (m *run) serverURLs() ([]string, error) {
 	if m.Server != "" {
 		return strings.Split(connect.Redacted(m.Server), ","), nil
 	}
-	if r := m.dir.Announced(m.env.Context); r != nil {
-		return []string{r.URL, r.WebSocket}, nil
+	if broker := m.dir.Announced(m.env.Context); broker != nil {
+		return []string{broker.URL, broker.WebSocket}, nil
 	}
 	servers, err := m.dir.Servers()
 	var urls []string
 	for _, s := range servers {
-		host, port, notHostPort := net.SplitHostPort(s.Address)
-		if notHostPort != nil || host != "" && !net.ParseIP(host).IsUnspecified() && port != "-1" { // a wildcard host or port -1 cannot be dialed
+		host, port, errSplit := net.SplitHostPort(s.Address)
+		if errSplit != nil || host != "" && !net.ParseIP(host).IsUnspecified() && port != "-1" { // a wildcard host or port -1 cannot be dialed
 			urls = append(urls, s.Address)
 		}
 	}

@@ -23,17 +23,17 @@ import (
 // enterWait is how long a mint waits for the ledger.
 const enterWait = 10 * time.Second
 
-// OfHost reports whether a credential is of a profile that mint issues beside a plane.
+// OfHost reports whether i is a host credential: a credential that cotalctl mint still issues when the space has an authority plane.
 func OfHost(c *contract.Contract, i keydir.Issued) bool {
 	p := c.Profiles[i.Profile]
 	return p != nil && !record.Ledgered(p) && !record.OfInstance(p) && !ByPlane(i)
 }
 
-// ByPlane recognizes the plane's own credentials by a tag with their key.
+// ByPlane reports whether the plane issued a credential. The plane tags each credential with the user's key.
 func ByPlane(i keydir.Issued) bool { return slices.Contains(i.Tags, "credential:"+i.User) }
 
-// enterInLedger gives recorded host credentials their entries before they are released (§13.1). A repair may need one while the ledger is out
-// of reach. It is then only logged, if the request says so or the plane was enabled by a release that always did that.
+// enterInLedger enters recorded host credentials in the plane's ledger before they are handed out (§13.1). A repair may need a credential while the
+// ledger is unreachable. The credential is then only logged, if the request sets Unledgered or an older release enabled the plane.
 func (m *run) enterInLedger(records []keydir.Issued) error {
 	if !m.record.Plane {
 		return nil
@@ -47,14 +47,14 @@ func (m *run) enterInLedger(records []keydir.Issued) error {
 	if len(unentered) == 0 {
 		return nil
 	}
-	err := m.enter()
+	err := m.askPlaneToEnter()
 	if err == nil {
 		return nil
 	}
 	reason := textfmt.Shorten(textfmt.Clean(err.Error()), 300)
 	if m.record.LedgerFirst && !m.Unledgered {
-		return exit.Failed(fmt.Errorf("the credential is not issued, because it cannot be entered in the ledger of space %s: %s", m.record.Space, reason),
-			"start the plane; for a repair without it, run cotalctl mint --unledgered, which is logged")
+		return exit.Failed(fmt.Errorf("the credential is not issued, because it cannot be entered in the ledger of space %s: %s",
+			m.record.Space, reason), "start the plane; for a repair without it, run cotalctl mint --unledgered, which is logged")
 	}
 	for i := range unentered {
 		unentered[i].Reason = reason
@@ -63,13 +63,15 @@ func (m *run) enterInLedger(records []keydir.Issued) error {
 	return m.dir.AppendLog(m.record.Space, m.env.Now(), unentered...)
 }
 
-// enter calls the route EnterHosts of the plane's socket. This package cannot import the plane's own client.
-func (m *run) enter() error {
+// askPlaneToEnter calls the route EnterHosts on the plane's socket. It builds the request itself, because this package cannot import the plane's
+// client. If the socket cannot be dialed, it falls back to [space.EnterInLedger].
+func (m *run) askPlaneToEnter() error {
 	ctx, cancel := context.WithTimeout(m.env.Context, enterWait)
 	defer cancel()
 	conn, err := unixsock.Dial(ctx, filepath.Join(m.dir.Path(), "spaces", m.record.Space, "plane.sock"))
 	if err != nil {
-		return space.EnterInLedger(ctx, m.env, space.Request{Dir: m.dir.Path(), Name: m.record.Space, Server: m.Server, Options: m.Options, Timeout: enterWait})
+		req := space.Request{Dir: m.dir.Path(), Name: m.record.Space, Server: m.Server, Options: m.Options, Timeout: enterWait}
+		return space.EnterInLedger(ctx, m.env, req)
 	}
 	defer conn.Close()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://plane/v1/hosts/enter", nil)
@@ -86,6 +88,6 @@ func (m *run) enter() error {
 		return nil
 	}
 	failure := struct{ Message string }{response.Status}
-	_ = json.NewDecoder(response.Body).Decode(&failure) // otherwise the status is all that is known
+	_ = json.NewDecoder(response.Body).Decode(&failure) // if the body is not JSON, the message stays the HTTP status
 	return errors.New(failure.Message)
 }

@@ -36,18 +36,18 @@ type Request struct {
 	Scoped  string          // name of the scoped signing key to use, if any
 	KeyFile string          // file with an existing user's seed; "": generate a new user
 	User    string          // public key of a user who keeps the seed; KeyFile, if set, must match it
-	Earlier *jwt.UserClaims // of the credential that User has had, if that is in no file; may be nil
+	Earlier *jwt.UserClaims // the claims of User's previous credential, if no file has them; may be nil
 	Out     string          // the file that the caller will write, or ""
 	record.Params
 	TTL        time.Duration     // 0 means the profile's default
-	Window     credential.Window // replaces TTL if it has an end
+	Window     credential.Window // the period of validity; if it has an end time, TTL is ignored
 	MaxPayload int64             // bytes; can only lower the profile's limit; 0: no change
-	Gate       *int              // maximum size of the user JWT in bytes; nil: the profile's
+	Gate       *int              // maximum size of the user JWT in bytes; nil means the profile's limit
 	Server     string            // URLs of servers to run the doctor on first, if any
 	Timeout    time.Duration
-	Options    []nats.Option // used to connect to Server
-	Fit        space.FitRequest
-	Unledgered bool // issue a host credential even if the ledger is out of reach
+	Options    []nats.Option    // used to connect to Server
+	Fit        space.FitRequest // options for the doctor
+	Unledgered bool             // issue a host credential (see [OfHost]) even if the plane's ledger is unreachable
 }
 
 // Minted is a credential that is recorded but not yet written to a file.
@@ -59,12 +59,12 @@ type Minted struct {
 	Inbox   string   // inbox prefix that the client must use, or ""
 	Others  []string // other accounts in which the profile has rows; each needs its own credential
 
-	Name      string // the user's name, such as web.alice, or else the profile's
-	Of        *contract.Profile
-	Policy    bool       // the contract is a policy
-	Consumers []Consumer // the consumers that the policy gives this user
-	Kept      bool       // the file already has this credential, see [Mints.Mint]
-	from      *run
+	Name      string            // the user's name, such as web.alice, or else the profile's
+	Of        *contract.Profile // the profile that Profile names
+	Policy    bool              // the contract is a policy
+	Consumers []Consumer        // the consumers that the policy gives this user
+	Kept      bool              // the file already has this credential, see [Batch.Mint]
+	from      *run              // the run that minted the credential
 	claims    *jwt.UserClaims
 	record    keydir.Issued
 	logged    []keydir.LogEntry // the doctor's result, if it ran
@@ -73,38 +73,38 @@ type Minted struct {
 // run is the state of one mint.
 type run struct {
 	Request
-	env       *space.Env
-	dir       *keydir.Dir
-	record    record.Record
-	contract  *contract.Contract
-	topology  *contract.Topology
-	profile   *contract.Profile
-	accounts  func() (map[string]*keydir.Account, error) // the space's, by key; read once
-	given     *compile.Input                             // the parameters, once read
-	onServers *sync.Map                                  // the results of [run.serverJWTs], by account
+	env           *space.Env
+	dir           *keydir.Dir
+	record        record.Record
+	contract      *contract.Contract
+	topology      *contract.Topology
+	profile       *contract.Profile
+	accounts      func() (map[string]*keydir.Account, error) // the space's accounts by public key; read once
+	params        *compile.Input                             // the parameters, once read
+	serverAnswers *sync.Map                                  // the results of [run.serverJWTs], by account
 
-	version      string // of the contract, if the space stores it
-	policyDigest string // of the applied policy, from before it was loaded; "" for any other contract
+	version      string // the contract's version, if the space stores the contract
+	policyDigest string // the digest of the applied policy, taken before loading the policy; "" for any other contract
 
 	userKey
-	briefSeed []byte // the user's seed for a BriefMinter, which records nothing
-	resumed   bool   // key was generated for Out by a run that was killed
-	replaces  bool   // a batch renews the credential in Out
-	fetched   bool   // see [keydir.Issued]
-	later     bool   // leave the recording to [Mints.Commit]
+	temporarySeed []byte // the user's seed for a BriefMinter, which records nothing
+	resumed       bool   // a killed run generated the user key for Out
+	replaces      bool   // a batch renews the credential in Out
+	fetched       bool   // the user fetches a new credential when needed; see [keydir.Issued]
+	deferRecord   bool   // leave the recording to [Batch.Commit]
 }
 
-// Mint compiles, signs and records a credential. The caller writes the file. The steps are [minting.mint], which validates the request,
-// [minting.sign] and [Run.Finish].
+// Mint compiles, signs and records a credential. The caller writes the file. The steps are [run.mint], which validates the request, [run.sign] and
+// [run.finish].
 func Mint(env *space.Env, r Request) (*Minted, error) {
-	m, err := openMinting(env, keydir.Open, r.Dir, r.Space)
+	m, err := openRun(env, keydir.Open, r.Dir, r.Space)
 	if err != nil {
 		return nil, err
 	}
 	return m.mint(r)
 }
 
-func openMinting(env *space.Env, open func(string) (*keydir.Dir, error), dir, spaceName string) (m *run, err error) {
+func openRun(env *space.Env, open func(string) (*keydir.Dir, error), dir, spaceName string) (m *run, err error) {
 	m = &run{Request: Request{Dir: dir}, env: env}
 	if m.dir, m.record, err = record.OpenWith(open, dir, spaceName); err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func openMinting(env *space.Env, open func(string) (*keydir.Dir, error), dir, sp
 		return nil, err
 	}
 	m.accounts = sync.OnceValues(m.accountsByKey)
-	m.onServers = &sync.Map{}
+	m.serverAnswers = &sync.Map{}
 	if record.ManagedByApply(m.record) {
 		m.policyDigest = record.Digest(record.Choice{}, m.record)
 	}
@@ -126,8 +126,8 @@ func openMinting(env *space.Env, open func(string) (*keydir.Dir, error), dir, sp
 func (m run) mint(r Request) (_ *Minted, err error) {
 	m.Request = r
 	if most := m.contract.Broker.MostGate(); r.Gate != nil && (*r.Gate <= 0 || *r.Gate > most) {
-		return nil, exit.Usage(fmt.Errorf("--gate must be 1 to %d, not %d: max_control_line is %d, less a margin of %d and %d bytes for the client", most, *r.Gate,
-			m.contract.Broker.MaxControlLine, m.contract.Broker.Margin, contract.ConnectOverhead),
+		return nil, exit.Usage(fmt.Errorf("--gate must be 1 to %d, not %d: max_control_line is %d, less a margin of %d and %d bytes for the client",
+			most, *r.Gate, m.contract.Broker.MaxControlLine, m.contract.Broker.Margin, contract.ConnectOverhead),
 			"a larger gate has no effect: the server would refuse such a credential")
 	}
 	if m.profile, err = record.FindProfile(m.contract, r.Profile); err != nil {
@@ -150,7 +150,7 @@ func (m run) mint(r Request) (_ *Minted, err error) {
 			return nil, err
 		}
 	}
-	if err := m.keepIdentity(); err != nil {
+	if err := m.checkKeyNotLost(); err != nil {
 		return nil, err
 	}
 	return m.sign()
@@ -160,15 +160,15 @@ func (m run) mint(r Request) (_ *Minted, err error) {
 func (m *run) sign() (*Minted, error) {
 	switch {
 	case m.Scoped != "":
-		return m.scoped()
+		return m.mintScoped()
 	case m.contract.Policy && !m.profile.Builtin:
-		return m.ofPolicy()
+		return m.mintForPolicy()
 	}
-	return m.plain()
+	return m.mintUnscoped()
 }
 
-// plain mints a credential that carries its permissions.
-func (m *run) plain() (*Minted, error) {
+// mintUnscoped mints a credential whose JWT carries its own permissions.
+func (m *run) mintUnscoped() (*Minted, error) {
 	account, err := record.AccountOf(m.contract, m.topology, m.profile, m.Account)
 	if err != nil {
 		return nil, err
@@ -182,7 +182,7 @@ func (m *run) plain() (*Minted, error) {
 	if err != nil {
 		return nil, err
 	}
-	fitness, err := m.fit()
+	fitness, err := m.runDoctor()
 	if err != nil {
 		return nil, err
 	}
@@ -203,8 +203,8 @@ func (m *run) order(in compile.Input) credential.Order {
 	if m.Gate != nil {
 		o.Gate = *m.Gate
 	}
-	if m.briefSeed != nil {
-		o.Key, o.Seed, o.Sample = in.UserKey, m.briefSeed, true
+	if m.temporarySeed != nil {
+		o.Key, o.Seed, o.Sample = in.UserKey, m.temporarySeed, true
 	}
 	return o
 }
@@ -221,8 +221,8 @@ func (m *run) renews() bool {
 	return err != nil || slices.ContainsFunc(issued, func(i keydir.Issued) bool { return i.User == m.key })
 }
 
-// fit runs the doctor on the named servers, if there are any.
-func (m *run) fit() (*space.Fitness, error) {
+// runDoctor runs the doctor on the named servers, if there are any.
+func (m *run) runDoctor() (*space.Fitness, error) {
 	if m.Server == "" {
 		return nil, nil
 	}
@@ -242,8 +242,8 @@ func (m *run) fit() (*space.Fitness, error) {
 	return m.dialer().Fit(r, stores)
 }
 
-// finish records a credential before it is handed out. Without a record it could not be revoked by its key, and a key rotation would
-// overlook it. scope has the permissions from a scoped key, and is nil if the JWT carries them.
+// finish records a credential before it is handed out. Without a record, the credential could not be revoked by its key, and a key rotation would
+// overlook it. scope has the permissions of the scoped key, and is nil if the JWT carries its own permissions.
 func (m *run) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.UserScope, in compile.Input, fitness *space.Fitness) (*Minted, error) {
 	text, err := cred.Creds()
 	if m.User != "" && !cred.HasSeed() {
@@ -252,7 +252,7 @@ func (m *run) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.User
 	if err != nil {
 		return nil, err
 	}
-	if m.briefSeed != nil {
+	if m.temporarySeed != nil {
 		return &Minted{Credential: cred, Text: text}, nil
 	}
 	if err := cmp.Or(fitness.CheckConnectSize(cred), m.checkTrusted(issuer)); err != nil {
@@ -268,11 +268,10 @@ func (m *run) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.User
 	}
 	rec := keydir.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
 		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires, KeyReused: m.key != "" && !m.resumed,
-		Fetched: m.fetched, Placed: m.Account}
+		Fetched: m.fetched, Placed: m.Account, Values: record.StoredValues(in)}
 	if version := record.VersionOr(m.version, m.record.Contract); version != "" && scope == nil {
 		rec.Contract = version
 	}
-	rec.Values = record.StoredValues(in)
 	var consumers []Consumer
 	if m.contract.Policy {
 		rec.Name, in.UserKey = claims.Name, claims.Subject
@@ -283,22 +282,23 @@ func (m *run) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.User
 	out := &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inbox, Consumers: consumers,
 		Name: cmp.Or(claims.Name, m.profile.Name), Of: m.profile, Policy: m.contract.Policy, from: m, claims: claims, record: rec,
 		logged: fitness.Entries(cred.PublicKey)}
-	if !m.later {
-		if err := m.putOnRecord(out); err != nil {
+	if !m.deferRecord {
+		if err := m.recordAll(out); err != nil {
 			return nil, err
 		}
 	}
-	m.warnLost(claims)
+	m.warnLostPermissions(claims)
 	return out, nil
 }
 
-func (m *run) putOnRecord(all ...*Minted) error {
+func (m *run) recordAll(all ...*Minted) error {
 	var logged []keydir.LogEntry
 	var records []keydir.Issued
 	for _, one := range all {
-		logged, records = append(logged, one.logged...), append(records, one.record)
+		logged = append(logged, one.logged...)
+		records = append(records, one.record)
 	}
-	if err := m.rechecked(all, func() error {
+	if err := m.recordIfStillAllowed(all, func() error {
 		if err := m.dir.AppendLog(m.record.Space, m.env.Now(), logged...); err != nil {
 			return err
 		}
@@ -315,29 +315,31 @@ func (m *run) putOnRecord(all ...*Minted) error {
 	return m.enterInLedger(records)
 }
 
-// input reads the parameters once, because standard input cannot be read twice. For a policy it reports all missing ones in one error.
+// input reads the parameters once, because standard input cannot be read twice. For a policy, it reports all missing parameters in one error.
 func (m *run) input() (compile.Input, error) {
-	if m.given != nil {
-		return *m.given, nil
+	if m.params != nil {
+		return *m.params, nil
 	}
 	in, err := m.Input(m.profile, m.record.Space)
 	if err != nil || !m.contract.Policy || m.Scoped != "" {
 		return in, err
 	}
-	m.given = &in
+	m.params = &in
 	var names, flags []string
 	for _, p := range m.profile.Params {
 		if _, given := in.Values[p.Name]; !given && !p.Optional && p.Default == nil {
-			names, flags = append(names, "{"+p.Name+"}"), append(flags, "--set "+p.Name+"=VALUE")
+			names = append(names, "{"+p.Name+"}")
+			flags = append(flags, "--set "+p.Name+"=VALUE")
 		}
 	}
 	if len(names) > 0 {
-		return in, exit.Usage(fmt.Errorf("profile %s needs a value for %s", m.profile.Name, strings.Join(names, ", ")), "add "+strings.Join(flags, " "))
+		return in, exit.Usage(fmt.Errorf("profile %s needs a value for %s", m.profile.Name, strings.Join(names, ", ")),
+			"add "+strings.Join(flags, " "))
 	}
 	return in, nil
 }
 
-// log logs minted credentials. It leaves out those that programs fetch again and again, which the ledger of a plane has.
+// log adds credentials to the change log. It omits credentials that programs fetch repeatedly, because the plane's ledger lists them.
 func (m *run) log(records []keydir.Issued) error {
 	e := changelog.Entry{Event: changelog.Mint}
 	for _, i := range records {
@@ -362,7 +364,7 @@ type Signed struct {
 	Issuer     *mint.Issuer
 	Profile    *contract.Profile
 	Input      compile.Input
-	Fetched    bool // see [keydir.Issued]
+	Fetched    bool // the user fetches a new credential when needed; see [keydir.Issued]
 }
 
 // Record records a credential that a service has signed, as [Mint] records its own.

@@ -27,19 +27,19 @@ import (
 
 // The kinds of repair.
 const (
-	RepairServers = "servers" // remove a lost server from JetStream's peers, or step their leader down
-	RepairStreams = "streams" // the same for the streams and consumers of one account, and edit, delete or resume one
+	RepairServers = "servers" // remove a lost server from JetStream's peers, or make JetStream's meta leader step down
+	RepairStreams = "streams" // remove a peer, step a leader down, or edit, delete or resume a stream or consumer of one account
 	RepairPurge   = "purge"   // delete the streams of an account that no longer exists
 )
 
 // The lifetime of a credential for repairs.
 const (
-	repairTTL     = 15 * time.Minute
-	purgeTTL      = 2 * time.Minute // servers purge a live account too, and it is checked only once that this one is not
-	mostRepairTTL = time.Hour
+	repairTTL    = 15 * time.Minute
+	purgeTTL     = 2 * time.Minute // short, because servers also purge an account in use, and checkRemoved runs only once
+	maxRepairTTL = time.Hour
 )
 
-// repairSubjects has what the nats command sends for each kind.
+// repairSubjects lists the subjects to which the nats command publishes for each kind of repair.
 var repairSubjects = map[string][]string{
 	RepairServers: {"$SYS.REQ.SERVER.PING", "$SYS.REQ.SERVER.PING.JSZ", "$JS.API.SERVER.REMOVE", "$JS.API.META.LEADER.STEPDOWN"},
 	RepairPurge:   {"$SYS.REQ.SERVER.PING", "$SYS.REQ.SERVER.PING.JSZ"},
@@ -49,8 +49,8 @@ var repairSubjects = map[string][]string{
 		"$JS.API.CONSUMER.LEADER.STEPDOWN.*.*", "$JS.API.CONSUMER.PAUSE.*.*", "$JS.API.CONSUMER.DELETE.*.*"},
 }
 
-// RepairRequest asks for a credential with which an operator repairs running servers. No contract has a profile for that, because nothing
-// should keep such rights.
+// RepairRequest asks for a credential with which an operator repairs running servers. No contract has a profile for repairs, because no
+// client should keep such rights.
 type RepairRequest struct {
 	space.Request               // names the directory, the space and the servers
 	Kind          string        // one of the Repair constants
@@ -58,33 +58,33 @@ type RepairRequest struct {
 	TTL           time.Duration // 0 means the default
 }
 
-// Repaired is such a credential. A server has admitted it.
+// Repaired is a credential for repairs that a server has accepted.
 type Repaired struct {
 	Text   []byte
 	Claims *jwt.UserClaims
 	Space  string
 }
 
-// Repair logs and signs a credential for repairs. It needs only one running server, and checks none: they are known to be unfit.
+// Repair signs and logs a credential for repairs. It needs only one running server, and skips the doctor: the servers are known to be unhealthy.
 func Repair(env *space.Env, r RepairRequest) (*Repaired, error) {
 	if repairSubjects[r.Kind] == nil {
 		return nil, exit.Usage(fmt.Errorf("--repair takes servers, streams or purge, not %q", r.Kind), "see cotalctl explain cluster#repairs")
 	}
-	usual, most := repairTTL, mostRepairTTL
+	defaultTTL, maxTTL := repairTTL, maxRepairTTL
 	if r.Kind == RepairPurge {
-		usual, most = purgeTTL, purgeTTL
+		defaultTTL, maxTTL = purgeTTL, purgeTTL
 	}
-	if r.TTL > most {
-		return nil, exit.Usage(fmt.Errorf("--ttl must be at most %s for this repair, not %s", most, r.TTL), "")
+	if r.TTL > maxTTL {
+		return nil, exit.Usage(fmt.Errorf("--ttl must be at most %s for this repair, not %s", maxTTL, r.TTL), "")
 	}
 	d, rec, err := record.Open(r.Dir, r.Name)
 	if err != nil {
 		return nil, err
 	}
-	order := keydir.Repair{Publish: repairSubjects[r.Kind], TTL: cmp.Or(r.TTL, usual), Rand: env.Rand}
-	to := space.NewDialer(env, record.Loaded{Dir: d}, r.Request)
+	order := keydir.Repair{Publish: repairSubjects[r.Kind], TTL: cmp.Or(r.TTL, defaultTTL), Rand: env.Rand}
+	dialer := space.NewDialer(env, record.Loaded{Dir: d}, r.Request)
 	if r.Kind == RepairPurge {
-		if err := checkRemoved(to, r.Account); err != nil {
+		if err := checkRemoved(dialer, r.Account); err != nil {
 			return nil, err
 		}
 		order.Publish = append(slices.Clone(order.Publish), "$JS.API.ACCOUNT.PURGE."+r.Account)
@@ -115,7 +115,7 @@ func Repair(env *space.Env, r RepairRequest) (*Repaired, error) {
 			return nil, err
 		}
 	}
-	nc, err := to.Dial(0, nats.UserCredentialBytes(out.Text))
+	nc, err := dialer.Dial(0, nats.UserCredentialBytes(out.Text))
 	if err != nil {
 		return nil, err
 	}
@@ -147,9 +147,9 @@ func (r RepairRequest) signer(env *space.Env, d *keydir.Dir, rec record.Record) 
 	return key, account.Claims, nil
 }
 
-// checkRemoved fails unless key is that of an account which neither the directory nor a server has.
-func checkRemoved(to *space.Dialer, key string) error {
-	d := to.Dir
+// checkRemoved fails unless key is the public key of an account that neither the directory nor any server has.
+func checkRemoved(dialer *space.Dialer, key string) error {
+	d := dialer.Dir
 	if !nkeys.IsValidPublicAccountKey(key) {
 		return exit.Usage(errors.New("--repair purge needs the public key of the removed account in --account"),
 			"cotalctl doctor --contract none names it")
@@ -160,11 +160,11 @@ func checkRemoved(to *space.Dialer, key string) error {
 	}
 	for _, a := range append(accounts, d.System()) {
 		if a.Public == key {
-			return exit.Refused(fmt.Errorf("account %s is still in %s, and a purge would delete all its messages", a.Claims.Name, show.Path(d.Path())),
-				"if a server lacks it, cotalctl doctor says how to push it")
+			return exit.Refused(fmt.Errorf("account %s is still in %s, and a purge would delete all its messages",
+				a.Claims.Name, show.Path(d.Path())), "if a server lacks it, cotalctl doctor says how to push it")
 		}
 	}
-	name, err := accountOnServers(to, key)
+	name, err := accountOnServers(dialer, key)
 	if name != "" {
 		return exit.Refused(fmt.Errorf("account %s is still on the servers, and a purge would delete all its messages", textfmt.Printable(name)),
 			"its owner has to remove it from their resolver first")
@@ -172,31 +172,32 @@ func checkRemoved(to *space.Dialer, key string) error {
 	return err
 }
 
-// searchTime covers the two seconds for which a server looks for an unknown account, at each request.
+// searchTime is the minimum timeout of an account lookup. At each request, a server searches two seconds for an unknown account.
 const searchTime = 15 * time.Second
 
-// accountOnServers returns the name of an account that a server or its resolver has, or "". It fails if a server does not say.
-func accountOnServers(to *space.Dialer, key string) (string, error) {
-	path, err := space.SystemCredsFor(to.Dir, space.RoleSubjects[contract.RoleDoctor])
+// accountOnServers returns the account's name if a server or its resolver has the account, or else "". It fails if a server does not answer.
+func accountOnServers(dialer *space.Dialer, key string) (string, error) {
+	path, err := space.SystemCredsFor(dialer.Dir, space.RoleSubjects[contract.RoleDoctor])
 	if path == "" {
 		return "", cmp.Or(err, errors.New("the directory has no credential that may ask the servers for the account"))
 	}
-	nc, err := to.SystemCreds(path)
+	nc, err := dialer.SystemCreds(path)
 	if err != nil {
 		return "", err
 	}
 	defer nc.Close()
-	snapshot, err := space.Gather(to.Env.Context, nc, doctor.Options{Timeout: max(to.Timeout, searchTime), Accounts: []doctor.Account{{Key: key}}})
+	options := doctor.Options{Timeout: max(dialer.Timeout, searchTime), Accounts: []doctor.Account{{Key: key}}}
+	snapshot, err := space.Gather(dialer.Env.Context, nc, options)
 	if err != nil {
 		return "", connect.Explained("ask for account "+key, err)
 	}
-	seen := snapshot.Accounts[0]
-	for _, copied := range seen.Lookup.Copies {
-		if copied.Claims != nil {
-			return cmp.Or(copied.Claims.Name, key), nil
+	account := snapshot.Accounts[0]
+	for _, stored := range account.Lookup.Copies {
+		if stored.Claims != nil {
+			return cmp.Or(stored.Claims.Name, key), nil
 		}
 	}
-	for _, a := range seen.Accountz.Answers {
+	for _, a := range account.Accountz.Answers {
 		if a.Data != nil && a.Data.Claims != nil && !a.Data.Expired {
 			return cmp.Or(a.Data.Claims.Name, key), nil
 		}
@@ -205,7 +206,7 @@ func accountOnServers(to *space.Dialer, key string) (string, error) {
 		return "", exit.Refused(errors.New("a server may be missing, and it may still have account "+key),
 			"start or remove the servers that cotalctl doctor --contract none names under D001")
 	}
-	if n := len(seen.Accountz.Answers); n == 0 || n < len(snapshot.Varz.Answers) {
+	if n := len(account.Accountz.Answers); n == 0 || n < len(snapshot.Varz.Answers) {
 		return "", exit.Failed(errors.New("not every server has said whether it has account "+key), "run it again, with a larger --timeout")
 	}
 	return "", nil

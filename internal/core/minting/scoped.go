@@ -22,8 +22,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// scoped mints with a scoped key.
-func (m *run) scoped() (*Minted, error) {
+// mintScoped mints with the scoped key that the request names.
+func (m *run) mintScoped() (*Minted, error) {
 	k, ok := m.record.ScopedKey(m.Scoped)
 	switch {
 	case !ok:
@@ -33,7 +33,7 @@ func (m *run) scoped() (*Minted, error) {
 	case m.Account != "" && m.Account != k.Account:
 		return nil, exit.Usage(fmt.Errorf("scoped key %s belongs to account %s, not %s", k.Name, k.Account, m.Account), "leave --account out")
 	}
-	return m.withKey(k)
+	return m.mintWithKey(k)
 }
 
 // signer returns a scoped key with its account and scope. The caller wipes the key.
@@ -44,21 +44,21 @@ func (m *run) signer(k keydir.ScopedKey) (nkeys.KeyPair, *keydir.Account, *jwt.U
 	return m.dir.ScopedSigner(m.record.Space, keydir.AccountID(m.topology.Accounts, k.Account), k.Key)
 }
 
-// repair returns the command line that updates a scoped key: cotalctl apply for a policy, and otherwise command.
-func (m *run) repair(command string) string {
+// updateCommand returns the command line that updates a scoped key: cotalctl apply for a policy, or else the given cotalctl command.
+func (m *run) updateCommand(command string) string {
 	if m.contract.Policy {
 		return "cotalctl apply FILE"
 	}
 	return "cotalctl " + command
 }
 
-// outdatedKey is the error for a scoped key that the account lacks, or has with another template than the contract gives.
-type outdatedKey struct{ error }
+// scopedKeyError reports a scoped key that is missing from the account, or whose template in the account differs from the contract.
+type scopedKeyError struct{ error }
 
-func (e outdatedKey) Unwrap() error { return e.error }
+func (e scopedKeyError) Unwrap() error { return e.error }
 
-func (m *run) withKey(k keydir.ScopedKey) (*Minted, error) {
-	shape := jwtplan.Fixed(k, m.record.Space, nil)
+func (m *run) mintWithKey(k keydir.ScopedKey) (*Minted, error) {
+	fixed := jwtplan.Fixed(k, m.record.Space, nil)
 	template, err := space.Template(m.env, m.loaded(), m.profile, k)
 	if err != nil {
 		return nil, err
@@ -67,60 +67,60 @@ func (m *run) withKey(k keydir.ScopedKey) (*Minted, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := joinFixed(in, shape, template, k.Name); err != nil {
+	if err := joinFixed(in, fixed, template, k.Name); err != nil {
 		return nil, err
 	}
-	fitness, err := m.fit()
+	fitness, err := m.runDoctor()
 	if err != nil {
 		return nil, err
 	}
 	kp, acc, scope, err := m.signer(k)
 	if err != nil {
-		return nil, outdatedKey{exit.Failed(err, "recreate it: "+m.repair("provision scoped "+k.Name+" --space "+m.record.Space))}
+		return nil, scopedKeyError{exit.Failed(err, "recreate it: "+m.updateCommand("provision scoped "+k.Name+" --space "+m.record.Space))}
 	}
 	defer kp.Wipe()
-	if err := m.notRevoked(acc); err != nil { // readKey does not check the system account
+	if err := m.checkNotRevoked(acc); err != nil { // checkUserKey does not check the system account
 		return nil, err
 	}
 	if want := template.Scope(k.Key, scope.Role, scope.Description, m.profile); !reflect.DeepEqual(want.Template, scope.Template) {
-		return nil, outdatedKey{exit.Refused(fmt.Errorf("scoped key %s: its template in the account differs from contract %s", k.Name, m.contract.Name),
-			"bring it up to date, which disconnects its users: "+m.repair("provision space "+m.record.Space))}
+		return nil, scopedKeyError{exit.Refused(fmt.Errorf("scoped key %s: its template in the account differs from contract %s",
+			k.Name, m.contract.Name), "bring it up to date, which disconnects its users: "+m.updateCommand("provision space "+m.record.Space))}
 	}
 	issuer, err := credential.IssuerFrom(kp, acc.Public)
 	if err != nil {
 		return nil, err
 	}
-	o := m.order(in)
-	o.Account, o.Template, o.After, o.Judge = k.Account, template, acc.Claims.Revocations[jwt.All], space.JudgeOf(m.env)
-	cred, err := m.env.Minter().Issue(o, issuer)
+	order := m.order(in)
+	order.Account, order.Template, order.After, order.Judge = k.Account, template, acc.Claims.Revocations[jwt.All], space.JudgeOf(m.env)
+	cred, err := m.env.Minter().Issue(order, issuer)
 	if err != nil {
 		return nil, err
 	}
 	return m.finish(cred, issuer, scope, in, fitness)
 }
 
-// joinFixed adds the template's fixed parameters to the user's. The user may repeat a fixed value but not change it.
-func joinFixed(in, shape compile.Input, t *compile.Template, name string) error {
+// joinFixed adds the template's fixed parameters to the user's parameters in. The user may repeat a fixed value but not change it.
+func joinFixed(in, fixed compile.Input, t *compile.Template, name string) error {
 	for _, key := range t.Keys {
 		if _, given := in.Values[key]; given {
 			return exit.Usage(fmt.Errorf("parameter %s cannot be set: a scoped credential uses its own public key for it", key),
 				"leave it out, or mint without --scoped")
 		}
 	}
-	for _, p := range sorted.Keys(shape.Values) {
-		if v, given := in.Values[p]; given && !reflect.DeepEqual(v, shape.Values[p]) {
-			return exit.Usage(fmt.Errorf("parameter %s cannot be %s: it is fixed to %s by the scoped key %s", p, shortJSON(v), shortJSON(shape.Values[p]), name),
-				"leave it out, mint with another key, or without --scoped")
+	for _, p := range sorted.Keys(fixed.Values) {
+		if v, given := in.Values[p]; given && !reflect.DeepEqual(v, fixed.Values[p]) {
+			return exit.Usage(fmt.Errorf("parameter %s cannot be %s: it is fixed to %s by the scoped key %s",
+				p, shortJSON(v), shortJSON(fixed.Values[p]), name), "leave it out, mint with another key, or without --scoped")
 		}
 	}
-	maps.Copy(in.Values, shape.Values)
+	maps.Copy(in.Values, fixed.Values)
 	maps.DeleteFunc(in.Values, func(_ string, v any) bool { return v == (problem.Null{}) })
 	return nil
 }
 
 // shortJSON formats a parameter value for an error message, truncating a long one.
 func shortJSON(v any) string {
-	const most = 60
+	const maxRunes = 60
 	if v == (problem.Null{}) {
 		return "null"
 	}
@@ -128,31 +128,31 @@ func shortJSON(v any) string {
 	if err != nil {
 		return "another value"
 	}
-	if r := []rune(string(text)); len(r) > most {
-		return string(r[:most]) + "…"
+	if r := []rune(string(text)); len(r) > maxRunes {
+		return string(r[:maxRunes]) + "…"
 	}
 	return string(text)
 }
 
-// ofPolicy mints with the profile's scoped key. If there is none, or it cannot express this user's values, the credential carries its own
-// permissions.
-func (m *run) ofPolicy() (*Minted, error) {
+// mintForPolicy mints with the profile's scoped key. If the profile has no such key, or the key's template cannot express this user's values, the
+// credential carries its own permissions.
+func (m *run) mintForPolicy() (*Minted, error) {
 	account, err := record.AccountOf(m.contract, m.topology, m.profile, m.Account)
 	if err != nil {
 		return nil, err
 	}
 	if account == contract.SystemAccount {
-		return m.withKey(keydir.ScopedKey{Name: m.profile.Name, Profile: m.profile.Name, Account: account})
+		return m.mintWithKey(keydir.ScopedKey{Name: m.profile.Name, Profile: m.profile.Name, Account: account})
 	}
 	k, ok := m.record.ScopedKey(m.profile.Name)
 	if !ok || k.Profile != m.profile.Name || k.Account != account {
-		return m.plain()
+		return m.mintUnscoped()
 	}
-	out, err := m.withKey(k)
+	out, err := m.mintWithKey(k)
 	if !errors.As(err, &credential.UnfitError{}) {
 		return out, err
 	}
-	if out, err = m.plain(); err == nil {
+	if out, err = m.mintUnscoped(); err == nil {
 		fmt.Fprintf(m.env.Notes, "cotalctl: note: the key of profile %s cannot express these values, so the credential carries its own "+
 			"permissions: mint it again when the profile changes\n", m.profile.Name)
 	}

@@ -16,14 +16,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// checkTrusted refuses a credential that the named servers would refuse, because they have its account without its signing key. Such a
-// credential must not replace a working one. It warns if the servers show that another copy of the directory has changed the space.
+// checkTrusted refuses a credential if a named server has its account but does not trust its signing key. Such a credential must not replace a
+// working credential. checkTrusted also warns if the servers show that another copy of the directory has changed the space.
 func (m *run) checkTrusted(issuer *mint.Issuer) error {
 	if m.Server == "" || m.Fit.SkipDoctor != "" {
 		return nil
 	}
-	read, _ := m.onServers.LoadOrStore(issuer.Account(), sync.OnceValues(func() (seen, error) { return m.serverJWTs(issuer.Account()) }))
-	found, err := read.(func() (seen, error))()
+	account := issuer.Account()
+	read, _ := m.serverAnswers.LoadOrStore(account, sync.OnceValues(func() (serverAnswer, error) { return m.serverJWTs(account) }))
+	found, err := read.(func() (serverAnswer, error))()
 	if err != nil {
 		return err
 	}
@@ -40,20 +41,20 @@ func (m *run) checkTrusted(issuer *mint.Issuer) error {
 	return nil
 }
 
-// seen is what the servers have of the account that signs.
-type seen struct {
-	jwts       []string // "" stands for a server that lacks the account
-	superseded error
+// serverAnswer is the result of asking the servers for the account that signs the credential.
+type serverAnswer struct {
+	jwts       []string // one JWT for each server; "" if the server lacks the account
+	superseded error    // not nil if the servers have a later version of an account than the directory
 }
 
 // serverJWTs asks the servers for an account, and prints the warnings that follow from their answers. It also asks for the space's first
-// account, because a change of the contract or of the listed users raises only that one's revision.
-func (m *run) serverJWTs(account string) (found seen, err error) {
+// account, because a change of the contract or of the listed users raises only the first account's revision.
+func (m *run) serverJWTs(account string) (found serverAnswer, err error) {
 	first, err := m.loaded().Account(m.topology.Accounts[0])
 	if err != nil {
 		return found, err
 	}
-	own, err := m.accounts()
+	local, err := m.accounts()
 	if err != nil {
 		return found, err
 	}
@@ -64,15 +65,15 @@ func (m *run) serverJWTs(account string) (found seen, err error) {
 	}
 	found.jwts = jwts[account]
 	for _, key := range sorted.Keys(jwts) {
-		if a := own[key]; a != nil {
+		if a := local[key]; a != nil {
 			found.superseded = cmp.Or(found.superseded, m.dir.CheckCurrent(a, jwts[key]))
 		}
 	}
 	keydir.SupersededFlag.Set(m.dir, m.record.Space, found.superseded != nil)
 	condition.Find(condition.Superseded, condition.Facts{Superseded: found.superseded}).Warn(m.env.Notes)
 	if !slices.ContainsFunc(found.jwts, func(token string) bool { return token != "" }) {
-		fmt.Fprintf(m.env.Notes, "cotalctl: warning: no server has the account yet, so the credential works only after cotalctl provision space %s\n",
-			m.record.Space)
+		fmt.Fprintf(m.env.Notes, "cotalctl: warning: no server has the account yet, so the credential works only after "+
+			"cotalctl provision space %s\n", m.record.Space)
 	}
 	return found, nil
 }

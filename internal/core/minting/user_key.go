@@ -18,7 +18,7 @@ import (
 type userKey struct {
 	key     string          // the public key
 	seed    []byte          // nil if the user keeps the seed
-	earlier *jwt.UserClaims // of the user's previous credential; nil if that is unknown
+	earlier *jwt.UserClaims // the claims of the user's previous credential; nil if unknown
 }
 
 // readUserKey reads the key that a request names with KeyFile or User.
@@ -43,7 +43,7 @@ func (m *run) checkUserKey() error {
 		if err != nil {
 			return err
 		}
-		if err := m.notRevoked(acc); err != nil {
+		if err := m.checkNotRevoked(acc); err != nil {
 			return err
 		}
 		if m.earlier != nil && m.earlier.IssuerAccount == acc.Public && acc.Claims.IsClaimRevoked(m.earlier) {
@@ -51,7 +51,7 @@ func (m *run) checkUserKey() error {
 				m.earlierName())
 		}
 	}
-	return m.notSystem()
+	return m.checkNotSystemUser()
 }
 
 func (m *run) earlierName() string {
@@ -61,15 +61,15 @@ func (m *run) earlierName() string {
 	return show.Path(m.KeyFile)
 }
 
-func (m *run) notRevoked(acc *keydir.Account) error {
+func (m *run) checkNotRevoked(acc *keydir.Account) error {
 	if _, revoked := acc.RevokedByKey(m.key); revoked {
 		return exit.Refused(fmt.Errorf("user %s is revoked", m.key), "leave out --key to mint a new user")
 	}
 	return nil
 }
 
-// notSystem refuses the key of a system credential, because the new file would expose its seed.
-func (m *run) notSystem() error {
+// checkNotSystemUser refuses the key of a system credential, because the new file would expose its seed.
+func (m *run) checkNotSystemUser() error {
 	for _, p := range sorted.Values(m.contract.Profiles) {
 		if p.Home == contract.SystemAccount && m.earlier != nil && m.earlier.Tags.Contains("profile:"+p.Name) {
 			return exit.Refused(fmt.Errorf("%s is a credential of the system account", m.earlierName()),
@@ -97,27 +97,26 @@ func (m *Minted) ToProvision() string {
 	return m.from.keyedLifecycle()
 }
 
-// keepIdentity refuses to overwrite a file that has a different user key, if durables belong to that key. The directory has no copy of the
-// seed.
-func (m *run) keepIdentity() error {
+// checkKeyNotLost refuses to overwrite a file with another user's key if durables belong to that key. The directory has no copy of the seed.
+func (m *run) checkKeyNotLost() error {
 	if m.keyedLifecycle() == "" {
 		return nil
 	}
-	if held := credential.ClaimsIn(m.Out); held != nil && held.Subject != m.key {
+	if existing := credential.ClaimsIn(m.Out); existing != nil && existing.Subject != m.key {
 		return exit.Refused(
-			fmt.Errorf("%s holds the key of %s %s, which would be lost", show.Path(m.Out), contract.KeyParam(m.profile), held.Subject),
+			fmt.Errorf("%s holds the key of %s %s, which would be lost", show.Path(m.Out), contract.KeyParam(m.profile), existing.Subject),
 			"to renew it, use --key "+show.Arg(m.Out)+"; for another user, name another file or remove this one")
 	}
 	return nil
 }
 
-// warnLost warns if a renewed credential lacks permissions that the earlier one had. It skips scoped credentials, which carry none.
-func (m *run) warnLost(now *jwt.UserClaims) {
-	if m.earlier == nil || now.HasEmptyPermissions() {
+// warnLostPermissions warns if a renewed credential lacks permissions of the earlier credential. It skips scoped credentials, which carry none.
+func (m *run) warnLostPermissions(renewed *jwt.UserClaims) {
+	if m.earlier == nil || renewed.HasEmptyPermissions() {
 		return
 	}
-	lost := slices.Concat(slices.DeleteFunc(slices.Clone(m.earlier.Pub.Allow), now.Pub.Allow.Contains),
-		slices.DeleteFunc(slices.Clone(m.earlier.Sub.Allow), now.Sub.Allow.Contains))
+	lost := slices.Concat(slices.DeleteFunc(slices.Clone(m.earlier.Pub.Allow), renewed.Pub.Allow.Contains),
+		slices.DeleteFunc(slices.Clone(m.earlier.Sub.Allow), renewed.Sub.Allow.Contains))
 	if len(lost) > 0 {
 		fmt.Fprintf(m.env.Notes, "cotalctl: warning: the new credential lacks %d of the entries of %s, such as %q; "+
 			"--key keeps only the key, so repeat the profile and its parameters\n", len(lost), m.earlierName(), lost[len(lost)-1])

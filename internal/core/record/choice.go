@@ -13,8 +13,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/ahead"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -22,31 +24,31 @@ import (
 type Choice struct {
 	Contract    string // an embedded name, a policy file or a directory
 	Topology    string
-	Environment string // of a policy
+	Environment string // the environment of a policy (--env), or ""
 	Default     string // contract to use if neither Contract nor the record names one
 }
 
-// Digest identifies the files from which [Choice.Load] reads the contract. The base of an overlay is embedded, and so cannot change.
-// It ignores files that cannot be read, because Load reports them.
-func Digest(f Choice, rec Record) string {
-	path := cmp.Or(f.Contract, OrStored(rec).Contract, f.Default)
-	if slices.Contains(matrix.EmbeddedNames(), path) {
+// Digest identifies the content of the files from which [Choice.Load] reads the contract. It omits the base of an overlay, which is embedded and
+// cannot change. It ignores unreadable files, because Load reports them.
+func Digest(choice Choice, rec Record) string {
+	path := cmp.Or(choice.Contract, OrStored(rec).Contract, choice.Default)
+	if BuiltIn(path) {
 		return path
-	} else if f.Contract == "" && ManagedByApply(rec) {
+	} else if choice.Contract == "" && ManagedByApply(rec) {
 		path = filepath.Join(rec.Dir, path)
 	}
 	return keydir.ContractVersion(ContractFiles(path))
 }
 
-// Changes reports whether the choice, as a new directory would take it, differs from what a space was last provisioned with. It is true if
-// that cannot be read.
-func (f Choice) Changes(dir, name string) bool {
+// Changes reports whether the chosen contract differs from the contract that the space was last provisioned with. Empty fields of the choice do not
+// default to the space's record here. The result is true if the record or the stored version cannot be read.
+func (choice Choice) Changes(dir, name string) bool {
 	rec, errRecord := Read(dir, name)
 	version, errVersion := StoredVersion(rec)
 	if errRecord != nil || errVersion != nil {
 		return true
 	}
-	return Digest(f, Record{}) != cmp.Or(version, Digest(Choice{}, rec))
+	return Digest(choice, Record{}) != cmp.Or(version, Digest(Choice{}, rec))
 }
 
 // LoadContract loads an embedded contract by name, a policy file, or a contract directory.
@@ -78,9 +80,9 @@ func LoadContract(name string) (*contract.Contract, error) {
 
 // CheckName validates a space name against the contract's grammar and as a folder name.
 func CheckName(c *contract.Contract, name string) error {
-	g := c.Grammars[compile.SpaceParam]
-	if err := compile.CheckGrammar(g, name); err != nil {
-		return exit.Usage(fmt.Errorf("space name %q does not meet the rule for names: %s", name, err.Want), g.Hint)
+	grammar := c.Grammars[compile.SpaceParam]
+	if err := compile.CheckGrammar(grammar, name); err != nil {
+		return exit.Usage(fmt.Errorf("space name %q does not meet the rule for names: %s", name, err.Want), grammar.Hint)
 	}
 	if !plainName().MatchString(name) {
 		return exit.Usage(fmt.Errorf("space name %q must start with a letter or digit, because it names a directory", name), "")
@@ -88,40 +90,82 @@ func CheckName(c *contract.Contract, name string) error {
 	return nil
 }
 
-// Load returns the contract and topology named by f, or else by the record, or else the default. If f names a contract, the recorded one is
-// not read, since it may have moved.
-func (f Choice) Load(rec Record) (*contract.Contract, *contract.Topology, error) {
+// Load returns the chosen contract and topology. An empty field defaults to the record, and the contract then to Default. If the choice names a
+// contract, Load does not read the recorded contract, because its files may have moved.
+func (choice Choice) Load(rec Record) (*contract.Contract, *contract.Topology, error) {
 	var c *contract.Contract
 	var err error
-	if f.Contract == "" && rec.Contract != "" {
+	if choice.Contract == "" && rec.Contract != "" {
 		c, err = ContractOf(rec)
 	} else {
-		c, err = LoadIn(cmp.Or(f.Contract, f.Default), f.Environment)
+		c, err = LoadIn(cmp.Or(choice.Contract, choice.Default), choice.Environment)
 	}
 	if err == nil {
-		err = checkEnvironment(c, f.Environment)
+		err = checkEnvironment(c, choice.Environment)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	t, err := TopologyOf(f, c, rec)
+	t, err := TopologyOf(choice, c, rec)
 	return c, t, err
 }
 
-func TopologyOf(f Choice, c *contract.Contract, rec Record) (*contract.Topology, error) {
-	topology, ok := c.Topology(cmp.Or(f.Topology, rec.Topology))
-	if !ok && f.Topology == "" && f.Contract != "" && f.Contract != rec.Contract {
-		topology, ok = c.Topology("") // the record's topology is of another contract; provisioning reports that later
+// TopologyOf returns the topology of c that the choice names, or else the topology that the record names.
+func TopologyOf(choice Choice, c *contract.Contract, rec Record) (*contract.Topology, error) {
+	topology, ok := c.Topology(cmp.Or(choice.Topology, rec.Topology))
+	if !ok && choice.Topology == "" && choice.Contract != "" && choice.Contract != rec.Contract {
+		topology, ok = c.Topology("") // the recorded topology belongs to another contract; provisioning reports the mismatch later
 	}
 	switch {
 	case ok:
 		return topology, nil
-	case f.Topology == "":
+	case choice.Topology == "":
 		return nil, exit.Failed(fmt.Errorf("%s has no topology %q, which the space's record names", c.Name, rec.Topology),
 			"restore its space.yaml, or the contract that it names")
 	}
 	names := slice.Map(c.Topologies, func(t *contract.Topology) string { return t.Name })
-	want := strings.Join(names, ", ")
-	return nil, exit.Usage(fmt.Errorf("%s has no topology %q; its topologies are %s", c.Name, f.Topology, want),
-		source.Suggest(f.Topology, names))
+	return nil, exit.Usage(fmt.Errorf("%s has no topology %q; its topologies are %s", c.Name, choice.Topology, strings.Join(names, ", ")),
+		source.Suggest(choice.Topology, names))
+}
+
+// EnvironmentsOf returns the environments of a policy file. Any other contract has none.
+func EnvironmentsOf(name string) []string {
+	files, err := policyfiles.Read(name)
+	if err != nil || BuiltIn(name) {
+		return nil
+	}
+	return files.Environments()
+}
+
+// LoadIn is like [LoadContract], and also selects the environment of a policy. environment may be "".
+func LoadIn(name, environment string) (*contract.Contract, error) {
+	return Place{}.load(name, environment)
+}
+
+// load is like [LoadIn]. If environment is "", load uses the environment that apply has recorded for the policy at this place.
+func (p Place) load(name, environment string) (*contract.Contract, error) {
+	files, err := policyfiles.Read(name)
+	if err != nil || BuiltIn(name) {
+		c, err := LoadContract(name)
+		if err != nil {
+			return nil, err
+		}
+		return c, checkEnvironment(c, environment)
+	}
+	files = files.In(environment)
+	if p.Dir != "" {
+		files = target.Recall(cmp.Or(p.Home, Home(p.Dir)), files, p.Notes)
+	}
+	return matrix.LoadPolicy(files)
+}
+
+// checkEnvironment fails if an environment is requested and c is not a policy that has this environment.
+func checkEnvironment(c *contract.Contract, environment string) error {
+	switch {
+	case environment == "":
+		return nil
+	case c.Policy:
+		return policyfiles.CheckEnvironment(policyfiles.Of(c).In(environment))
+	}
+	return exit.Usage(fmt.Errorf("--env needs a policy, and %s is a contract", c.Name), "name the policy's file")
 }

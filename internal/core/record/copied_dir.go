@@ -2,7 +2,6 @@ package record
 
 import (
 	"cmp"
-	"fmt"
 	"path/filepath"
 	"strings"
 
@@ -11,16 +10,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 )
 
-// Copy is a directory that was copied, restored or moved, and still has absolute paths of its old location: those of keys and stores in
-// server.conf, and those of contracts in the records. Rewriting server.conf ends this state.
+// Copy is a directory that was copied, restored or moved, and still contains absolute paths of its old location: the paths of keys and stores in
+// server.conf, and the paths of contracts in the records. After server.conf is rewritten, the directory is no longer a Copy.
 type Copy struct {
 	dir   *keydir.Dir
 	from  string          // the old location
-	Skip  string          // the space whose contract was given on the command line, or ""
-	holds map[string]bool // cached results of has, by "path\x00name"
+	Skip  string          // a space whose record is not updated, because the command line names its contract; may be ""
+	found map[string]bool // cached results of hasContract, by "path\x00name"
 }
 
-// CopyOf returns nil if the directory is at its original location or does not exist.
+// CopyOf returns d as a [Copy]. It returns nil if the directory is at its original location or does not exist.
 func CopyOf(d *keydir.Dir) *Copy {
 	if d == nil {
 		return nil
@@ -29,10 +28,10 @@ func CopyOf(d *keydir.Dir) *Copy {
 	if from == "" {
 		return nil
 	}
-	return &Copy{dir: d, from: from, holds: map[string]bool{}}
+	return &Copy{dir: d, from: from, found: map[string]bool{}}
 }
 
-// WithCurrentPath returns rec with the contract's current path.
+// WithCurrentPath returns rec with the new path of its contract, if the contract was copied or moved together with the directory.
 func WithCurrentPath(rec Record) (Record, error) {
 	if !filepath.IsAbs(rec.Contract) {
 		return rec, nil
@@ -42,55 +41,54 @@ func WithCurrentPath(rec Record) (Record, error) {
 		return rec, err
 	}
 	if c := CopyOf(d); c != nil {
-		rec.Contract = cmp.Or(c.contract(rec), rec.Contract)
+		rec.Contract = cmp.Or(c.newContractPath(rec), rec.Contract)
 	}
 	return rec, nil
 }
 
-// contract returns the new path of a contract that was inside or next to the original directory and was copied with it. It returns "" if
-// the record needs no change.
-func (c *Copy) contract(rec Record) string {
+// newContractPath returns the new path of a contract that was inside or next to the original directory and was copied with that directory. It
+// returns "" if the record needs no change.
+func (c *Copy) newContractPath(rec Record) string {
 	if !filepath.IsAbs(rec.Contract) {
 		return ""
 	}
-	for _, at := range []struct{ old, now string }{{c.from, c.dir.Path()}, {filepath.Dir(c.from), filepath.Dir(c.dir.Path())}} {
-		rel, err := filepath.Rel(at.old, rec.Contract)
-		now := filepath.Join(at.now, rel)
-		if err != nil || strings.HasPrefix(rel, "..") || now == rec.Contract {
+	for _, base := range []struct{ old, current string }{{c.from, c.dir.Path()}, {filepath.Dir(c.from), filepath.Dir(c.dir.Path())}} {
+		rel, err := filepath.Rel(base.old, rec.Contract)
+		path := filepath.Join(base.current, rel)
+		if err != nil || strings.HasPrefix(rel, "..") || path == rec.Contract {
 			continue
 		}
-		if c.has(now, rec) {
-			return now
+		if c.hasContract(path, rec) {
+			return path
 		}
 	}
 	return ""
 }
 
-// contractNow returns the text "DIR" for use in a hint, followed by the contract's new path in parentheses if that is known.
-func (r Record) contractNow() string {
-	if now, err := WithCurrentPath(r); err == nil && now.Contract != r.Contract {
-		return "DIR (" + show.Path(now.Contract) + ")"
+// contractHint returns the text "DIR" for use in a hint, followed by the contract's new path in parentheses if that is known.
+func (r Record) contractHint() string {
+	if updated, err := WithCurrentPath(r); err == nil && updated.Contract != r.Contract {
+		return "DIR (" + show.Path(updated.Contract) + ")"
 	}
 	return "DIR"
 }
 
-// has reports whether path contains the record's contract rather than another one. Results are cached, because many spaces may share a
-// contract.
-func (c *Copy) has(path string, rec Record) bool {
+// hasContract reports whether the record's contract is at path. It caches the results, because many spaces may share a contract.
+func (c *Copy) hasContract(path string, rec Record) bool {
 	key := path + "\x00" + rec.Name
-	if _, known := c.holds[key]; !known {
+	if _, known := c.found[key]; !known {
 		err := statContract(path)
 		if err == nil {
 			rec.Contract = path
 			_, err = ContractOf(rec)
 		}
-		c.holds[key] = err == nil
+		c.found[key] = err == nil
 	}
-	return c.holds[key]
+	return c.found[key]
 }
 
-// moved returns the records whose contract path needs updating.
-func (c *Copy) moved() ([]Record, error) {
+// recordsToUpdate returns the records whose contract path needs updating.
+func (c *Copy) recordsToUpdate() ([]Record, error) {
 	names, err := c.dir.Spaces()
 	if err != nil {
 		return nil, err
@@ -101,7 +99,7 @@ func (c *Copy) moved() ([]Record, error) {
 		if err != nil {
 			return nil, err
 		}
-		if name != c.Skip && c.contract(rec) != "" {
+		if name != c.Skip && c.newContractPath(rec) != "" {
 			out = append(out, rec)
 		}
 	}
@@ -113,16 +111,16 @@ func (c *Copy) Actions() ([]provision.Action, error) {
 	if c == nil {
 		return nil, nil
 	}
-	moved, err := c.moved()
+	moved, err := c.recordsToUpdate()
 	if err != nil {
 		return nil, err
 	}
-	action := func(file, key, was, is string) provision.Action {
-		return provision.Action{Kind: provision.KindConfig, Name: file, Action: provision.Update, Diff: []string{fmt.Sprintf("%s: %s → %s", key, was, is)}}
+	action := func(file, key, from, to string) provision.Action {
+		return provision.Action{Kind: provision.KindConfig, Name: file, Action: provision.Update, Diff: []string{key + ": " + from + " → " + to}}
 	}
 	out := []provision.Action{action("server.conf", "directory", c.from, c.dir.Path())}
 	for _, rec := range moved {
-		out = append(out, action("spaces/"+rec.Space+"/space.yaml", "contract", rec.Contract, c.contract(rec)))
+		out = append(out, action("spaces/"+rec.Space+"/space.yaml", "contract", rec.Contract, c.newContractPath(rec)))
 	}
 	return out, nil
 }
@@ -132,12 +130,12 @@ func (c *Copy) Rewrite() error {
 	if c == nil {
 		return nil
 	}
-	moved, err := c.moved()
+	moved, err := c.recordsToUpdate()
 	if err != nil {
 		return err
 	}
 	for _, rec := range moved {
-		rec.Contract = c.contract(rec)
+		rec.Contract = c.newContractPath(rec)
 		if _, err := c.dir.WriteSpace(rec.Space, rec.SpaceInfo); err != nil {
 			return err
 		}

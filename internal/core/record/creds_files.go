@@ -18,14 +18,14 @@ type CredsFile struct {
 	Err    error
 }
 
-// withoutCreds are large folders of a space directory that never contain credentials.
-var withoutCreds = []string{"jetstream", "resolver", "keys", "issued"}
+// skippedFolders are large folders of a space directory that never contain credentials.
+var skippedFolders = []string{"jetstream", "resolver", "keys", "issued"}
 
 // CredsFiles reads the .creds files below a directory, sorted by path. A missing directory is not an error.
 func CredsFiles(dir string) ([]CredsFile, error) {
 	var out []CredsFile
 	err := filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
-		if err == nil && e.IsDir() && path != dir && slices.Contains(withoutCreds, e.Name()) {
+		if err == nil && e.IsDir() && path != dir && slices.Contains(skippedFolders, e.Name()) {
 			return filepath.SkipDir
 		}
 		if err != nil || e.IsDir() || source.Junk(e.Name()) || !strings.HasSuffix(path, ".creds") {

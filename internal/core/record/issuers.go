@@ -10,21 +10,22 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Issuers returns what the callout and the plane of a space must decide from. Callout is "" if it has neither.
+// Issuers returns the contract and the accounts that the space's issuers (its auth callout and its plane) are expected to use. The field Callout of
+// the result is "" if the space has no issuer.
 func Issuers(d *keydir.Dir, name string, now time.Time) (issuer.Expected, error) {
 	rec, err := Read(d.Path(), name)
 	want := issuer.Expected{Space: name, Plane: rec.Plane, Now: now}
 	if err != nil || !rec.Callout {
 		return want, err
 	}
-	from, err := ProvisionedContract(rec)
+	provisioned, err := ProvisionedContract(rec)
 	if err != nil {
 		return want, err
 	}
-	if want.Contract, err = sharedContract(from); err != nil {
+	if want.Contract, err = sharedContract(provisioned); err != nil {
 		return want, err
 	}
-	want.ID = VersionOf(from)
+	want.ID = VersionOf(provisioned)
 	if !ManagedByApply(rec) {
 		want.Earlier = rec.storedVersions
 	}
@@ -39,7 +40,7 @@ func Issuers(d *keydir.Dir, name string, now time.Time) (issuer.Expected, error)
 	return want.From(target.State{Home: Home(d.Path()), Policy: name}), err
 }
 
-// storedVersions loads the earlier versions of a contract. The logins of one that cannot be read count as outdated.
+// storedVersions loads the earlier versions of the space's contract. It skips an unreadable version, whose logins then count as overprivileged.
 func (r Record) storedVersions() (all []issuer.Version) {
 	current, _ := StoredVersion(r)
 	folders, _ := os.ReadDir(keydir.ContractPath(r.Dir, r.Space, ""))

@@ -26,14 +26,14 @@ type Loaded struct {
 	Info     keydir.SpaceInfo
 	Contract *contract.Contract
 	Topology *contract.Topology
-	Version  string // of the contract, if the space stores the contract's files
+	Version  string // the contract's version, if the space stores the contract's files
 
 	// WithoutContract says that the contract failed to load. Contract and Topology then have only the roles and the accounts.
 	WithoutContract bool
 }
 
 // Record returns the space's space.yaml with its location.
-func (s Loaded) Record() Record { return Record{s.Info, s.Dir.Path(), s.Name} }
+func (s Loaded) Record() Record { return Record{SpaceInfo: s.Info, Dir: s.Dir.Path(), Space: s.Name} }
 
 // AccountLabel returns the name of an account as plans print it.
 func (s Loaded) AccountLabel(account string) string {
@@ -48,12 +48,12 @@ func (s Loaded) Account(name string) (*keydir.Account, error) {
 	return s.Dir.Account(s.Name, keydir.AccountID(s.Topology.Accounts, name))
 }
 
-// ManagedByApply reports whether the space is a policy that apply has applied.
+// ManagedByApply reports whether cotalctl apply manages the space.
 func (s Loaded) ManagedByApply() bool {
 	return ManagedByApply(Record{SpaceInfo: s.Info, Space: s.Name})
 }
 
-// CheckNoSystemProfile refuses a policy that needs keys of its own in a system account that is somebody else's.
+// CheckNoSystemProfile refuses a policy that needs its own keys in the system account. Call it when an external operator owns that account.
 func (s Loaded) CheckNoSystemProfile() error {
 	for _, p := range sorted.Values(s.Contract.Profiles) {
 		if HasSystemKey(s.Contract, s.Topology, p) {
@@ -72,17 +72,17 @@ func (s Loaded) HasSeedOf(k keydir.ScopedKey) (bool, error) {
 	return s.Dir.HasSeed(k.Key)
 }
 
-// Template compiles the permissions of a scoped key. pos has the positions of its parameters, and may be nil.
+// Template compiles the permissions of a scoped key. pos has the source positions of the key's parameters, and may be nil.
 func (s Loaded) Template(k keydir.ScopedKey, pos map[string]problem.Pos) (*compile.Template, error) {
 	profile, ok := s.Contract.Profiles[k.Profile]
 	if !ok {
-		return nil, exit.Refused(fmt.Errorf("scoped key %s of space %s: profile %s is not declared by %s", k.Name, s.Name, k.Profile, s.Contract.Name),
-			"remove it: cotalctl deprovision scoped "+k.Name)
+		return nil, exit.Refused(fmt.Errorf("scoped key %s of space %s: profile %s is not declared by %s",
+			k.Name, s.Name, k.Profile, s.Contract.Name), "remove it: cotalctl deprovision scoped "+k.Name)
 	}
 	return compile.NewTemplate(s.Contract, s.Topology, profile, jwtplan.Fixed(k, s.Name, pos), k.Account)
 }
 
-// ScopeOf returns a scoped key as the account JWT has it.
+// ScopeOf returns a scoped key in the form that the account JWT stores.
 func (s Loaded) ScopeOf(k keydir.ScopedKey) (*jwt.UserScope, error) {
 	t, err := s.Template(k, nil)
 	if err != nil {
@@ -95,22 +95,22 @@ func (s Loaded) ScopeOf(k keydir.ScopedKey) (*jwt.UserScope, error) {
 	return jwtplan.Scope(s.Contract, t, k, role), nil
 }
 
-// StrandedStores names the stores of an earlier contract that the space's contract does not have under the same name in the same account.
-func (s Loaded) StrandedStores(was *contract.Contract, placed *contract.Topology) []string {
+// StrandedStores lists the stores of an earlier contract for which the space's contract has no store with the same name and account.
+func (s Loaded) StrandedStores(earlier *contract.Contract, earlierTopology *contract.Topology) []string {
 	kept := storesOf(s.Contract, s.Topology, s.Name)
-	return slices.DeleteFunc(storesOf(was, placed, s.Name), func(store string) bool { return slices.Contains(kept, store) })
+	return slices.DeleteFunc(storesOf(earlier, earlierTopology, s.Name), func(store string) bool { return slices.Contains(kept, store) })
 }
 
 // storesOf describes the stores of a contract by the names that they have on the servers.
 func storesOf(c *contract.Contract, t *contract.Topology, space string) (stores []string) {
-	scope, unfit := compile.NewScope(c, t, nil, compile.Input{Values: map[string]any{compile.SpaceParam: space}})
+	scope, errScope := compile.NewScope(c, t, nil, compile.Input{Values: map[string]any{compile.SpaceParam: space}})
 	for _, r := range sorted.Values(c.Resources) {
 		kind, nameOf := "stream", scope.StreamName
 		if r.Bucket {
 			kind, nameOf = "bucket", scope.BucketName
 		}
 		var name string
-		if unfit == nil {
+		if errScope == nil {
 			name, _ = nameOf(r.ID) // the plan reports a name that cannot be compiled
 		}
 		stores = append(stores, fmt.Sprintf("%s %s in account %s", kind, cmp.Or(name, r.Name.Source), t.Account(r.ID, r.Home)))
@@ -128,7 +128,7 @@ func (s Loaded) ForProvision() *provision.Space {
 	}
 	sp := &provision.Space{Contract: Limited(s.Contract, s.Info), Topology: s.Topology, Name: s.Name, Settings: settings,
 		Replicas: s.Info.Replicas}
-	if !s.ManagedByApply() { // apply has never run here, so provision made the policy's unmarked consumers
+	if !s.ManagedByApply() { // apply has never run here, so provision created every consumer that has no owner mark
 		sp.MadeUnmarked = func(string, resources.Config) bool { return true }
 	}
 	return sp

@@ -42,6 +42,7 @@ func Open(dir, name string) (*keydir.Dir, Record, error) {
 	return OpenWith(keydir.Open, dir, name)
 }
 
+// OpenWith is like [Open], but calls open to open the directory.
 func OpenWith(open func(string) (*keydir.Dir, error), dir, name string) (*keydir.Dir, Record, error) {
 	d, err := open(dir)
 	if errors.Is(err, keydir.ErrNotMade) {
@@ -87,14 +88,15 @@ func Read(dir, name string) (Record, error) {
 	return ReadIn(d, dir, name)
 }
 
+// ReadIn is like [Read] for a directory d that is already open. dir is the path of d as the user gave it.
 func ReadIn(d *keydir.Dir, dir, name string) (Record, error) {
-	none := Record{Dir: dir, Space: name}
+	empty := Record{Dir: dir, Space: name}
 	if !plainName().MatchString(name) {
-		return none, nil
+		return empty, nil
 	}
 	info, err := d.Space(name)
 	if errors.Is(err, keydir.ErrNotFound) {
-		return none, nil
+		return empty, nil
 	}
 	return Record{info, dir, name}, err
 }
@@ -105,21 +107,21 @@ func NoDir(dir string, err error) error {
 		"make it with cotalctl provision space NAME --dir "+show.Arg(dir)+"; for a policy, with cotalctl apply FILE --dir "+show.Arg(dir))
 }
 
-// noSpace returns the usage error for a space that the directory does not have.
-// ErrNoSpace is found by [errors.Is] in the error for a space that the directory does not have.
+// ErrNoSpace matches, with [errors.Is], the errors that [NoSpace] returns.
 var ErrNoSpace = errors.New("no such space")
 
-type missingSpace struct{ error }
+type noSpaceError struct{ error }
 
-func (missingSpace) Is(target error) bool { return target == ErrNoSpace }
+func (noSpaceError) Is(target error) bool { return target == ErrNoSpace }
 
-func (e missingSpace) Unwrap() error { return e.error }
+func (e noSpaceError) Unwrap() error { return e.error }
 
+// NoSpace returns the usage error for a space that the directory does not have. names lists the spaces that the directory has.
 func NoSpace(dir, space string, names []string) error {
-	return missingSpace{whyNoSpace(dir, space, names)}
+	return noSpaceError{explainNoSpace(dir, space, names)}
 }
 
-func whyNoSpace(dir, space string, names []string) error {
+func explainNoSpace(dir, space string, names []string) error {
 	remedy := "make it with cotalctl provision space " + space + " --dir " + show.Arg(dir)
 	switch {
 	case slices.Contains(names, space): // no record yet: provisioning was killed
@@ -132,8 +134,9 @@ func whyNoSpace(dir, space string, names []string) error {
 		cmp.Or(source.Suggest(space, names), remedy))
 }
 
-// IsVacant reports whether dir is missing, or has only what a failed first run leaves.
+// IsVacant reports whether dir is missing or contains only lock files, which a failed first run leaves behind.
 func IsVacant(dir string) bool {
 	entries, err := source.ReadDir(dir)
-	return errors.Is(err, fs.ErrNotExist) || err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !keydir.IsLock(e.Name()) })
+	notLock := func(e fs.DirEntry) bool { return !keydir.IsLock(e.Name()) }
+	return errors.Is(err, fs.ErrNotExist) || err == nil && !slices.ContainsFunc(entries, notLock)
 }

@@ -19,28 +19,29 @@ import (
 
 // Params are the sources of a profile's parameters.
 type Params struct {
-	Values map[string]any // typed as in a file; override the files
+	Values map[string]any // values with the types that a file gives them; they override the files
 	Set    []string       // k=v; overrides the files and Values
-	IDs    []string       // k=v like Set, where v is any text that stands for its token; a list has one for each item
-	Params []string       // YAML or JSON files; a key may be in only one
+	IDs    []string       // k=v like Set, but v is any text and is encoded as a subject token; repeat k for each item of a list
+	Params []string       // YAML or JSON files; no key may appear in two files
 	Files  *source.Files
 	Inline compile.Input // counts as one more file
 }
 
-// encoded returns the IDs in the form of Set.
-func (f Params) encoded(p *contract.Profile) ([]string, error) {
+// encodedIDs encodes each value of IDs as a subject token, and returns k=v pairs like those in Set.
+func (params Params) encodedIDs(p *contract.Profile) ([]string, error) {
 	tokens := map[string][]string{}
-	for _, pair := range f.IDs {
+	for _, pair := range params.IDs {
 		name, id, _ := strings.Cut(pair, "=")
-		_, valued := f.Values[name]
+		_, hasValue := params.Values[name]
 		switch {
 		case id == "" || !contract.IsName(name):
 			return nil, exit.Usage(errors.New("an id must be written name=value, and cannot be empty"), "write --set-id user=alice@example.com")
 		case p.TypeOf(name) == nil:
-			return nil, exit.Usage(fmt.Errorf("profile %s has no parameter %q for the id", p.Name, name), "cotalctl matrix show --profile "+p.Name+" lists them")
+			return nil, exit.Usage(fmt.Errorf("profile %s has no parameter %q for the id", p.Name, name),
+				"cotalctl matrix show --profile "+p.Name+" lists them")
 		case tokens[name] != nil && p.TypeOf(name).Kind != contract.TypeList:
 			return nil, exit.Usage(fmt.Errorf("parameter %s is no list, but has several ids", name), "give it one")
-		case valued || slices.ContainsFunc(f.Set, func(set string) bool { return strings.HasPrefix(set, name+"=") }):
+		case hasValue || slices.ContainsFunc(params.Set, func(set string) bool { return strings.HasPrefix(set, name+"=") }):
 			return nil, exit.Usage(fmt.Errorf("parameter %s has both a value and an id", name), "give it one of them")
 		}
 		tokens[name] = append(tokens[name], subject.Encode(id))
@@ -48,15 +49,15 @@ func (f Params) encoded(p *contract.Profile) ([]string, error) {
 	return slice.Map(sorted.Keys(tokens), func(name string) string { return name + "=" + strings.Join(tokens[name], ",") }), nil
 }
 
-// Input merges the files, Values and Set, in that order.
-func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) {
-	files := make([]compile.Input, len(f.Params))
-	from := f.Files
-	if from == nil {
-		from = &source.Files{}
+// Input merges the files, Values, IDs and Set, in that order, and adds the space's name.
+func (params Params) Input(p *contract.Profile, space string) (compile.Input, error) {
+	files := make([]compile.Input, len(params.Params))
+	reader := params.Files
+	if reader == nil {
+		reader = &source.Files{}
 	}
-	for i, file := range f.Params {
-		data, err := from.Read(file, source.MaxBytes)
+	for i, file := range params.Params {
+		data, err := reader.Read(file, source.MaxBytes)
 		if err != nil {
 			return files[i], err
 		}
@@ -64,15 +65,15 @@ func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) 
 			return files[i], err
 		}
 	}
-	in, err := compile.Join(p, append(files, f.Inline)...)
+	in, err := compile.Join(p, append(files, params.Inline)...)
 	if err != nil {
 		return in, err
 	}
-	encoded, err := f.encoded(p)
+	encodedIDs, err := params.encodedIDs(p)
 	if err != nil {
 		return in, err
 	}
-	set, err := compile.ParseSet(p, append(encoded, f.Set...))
+	set, err := compile.ParseSet(p, append(encodedIDs, params.Set...))
 	if err != nil {
 		return in, exit.Usage(err, "")
 	}
@@ -83,7 +84,7 @@ func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) 
 			}
 		}
 	}
-	maps.Copy(in.Values, f.Values)
+	maps.Copy(in.Values, params.Values)
 	maps.Copy(in.Values, set)
 	if given, ok := in.Values[compile.SpaceParam]; ok && given != space {
 		return in, exit.Usage(fmt.Errorf("parameter space is %v, but --space is %q", given, space), "leave it out: --space names the space")

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
@@ -30,7 +31,7 @@ func FindProfile(c *contract.Contract, name string) (*contract.Profile, error) {
 	return p, nil
 }
 
-// AccountOf returns the account to compile or mint a profile for. An empty name selects the profile's own account. Any other must be an
+// AccountOf returns the account for which to compile or mint a profile. An empty name selects the profile's own account. Any other name must be an
 // account in which the profile has rows.
 func AccountOf(c *contract.Contract, t *contract.Topology, p *contract.Profile, name string) (string, error) {
 	accounts := compile.Accounts(c, t, p)
@@ -51,18 +52,21 @@ const (
 	Instance  = "instance"  // an instance without its endpoint
 )
 
-// Ledgered reports whether a profile is untrusted and has a principal. In a space with an authority plane, only the plane may issue these.
+// Ledgered reports whether a profile is untrusted and has a principal. If the space has an authority plane, only the plane may issue credentials of
+// such a profile, and it enters them in its ledger.
 func Ledgered(p *contract.Profile) bool {
 	return p.Trust == contract.TrustUntrusted && slices.Contains(p.Tags, Principal)
 }
 
-// OfInstance reports whether a profile belongs to an endpoint's instance. The plane has a gate and ledger entries for those too.
+// OfInstance reports whether a profile belongs to an instance of an endpoint. The plane also gates such credentials and has them in its ledger.
 func OfInstance(p *contract.Profile) bool {
 	return slices.Contains(p.Tags, Endpoint) && slices.Contains(p.Tags, Instance) && !slices.Contains(p.Tags, "uid")
 }
 
+// ActivateHint is the hint for [OnlyByPlane] if the credential is for a principal.
 const ActivateHint = "ask the plane: cotalctl principal activate NAME -o FILE"
 
+// OnlyByPlane returns the refusal to mint a credential that only the space's authority plane may issue.
 func OnlyByPlane(space string, p *contract.Profile, hint string) error {
 	return exit.Refused(fmt.Errorf("space %s has an authority plane, and a minted %s would have no entry in its ledger", space, p.Name),
 		hint+"; see cotalctl explain plane")
@@ -76,13 +80,11 @@ func RequireRole(c *contract.Contract, role string) error {
 	return exit.Failed(fmt.Errorf("contract %s has no profile with the role %s", c.Name, role), "name one under roles: in its contract.yaml")
 }
 
+// NoScoped returns the usage error for a scoped key that the space does not have.
 func NoScoped(info keydir.SpaceInfo, space, name string) error {
 	has := "it has none"
 	if len(info.Scoped) > 0 {
-		names := []string{}
-		for _, k := range info.Scoped {
-			names = append(names, k.Name)
-		}
+		names := slice.Map(info.Scoped, func(k keydir.ScopedKey) string { return k.Name })
 		has = "its scoped keys are " + strings.Join(names, ", ")
 	}
 	return exit.Usage(fmt.Errorf("space %s has no scoped key %q; %s", space, name, has),
@@ -97,7 +99,8 @@ func NoTemplate(err error) error {
 	return credential.BadInput(err)
 }
 
-// HasSystemKey reports whether a profile is minted with a scoped key of the system account (docs/design/compiler.md#policy-profiles-in-the-system-account).
+// HasSystemKey reports whether a profile is minted with a scoped key of the system account. See
+// docs/design/compiler.md#policy-profiles-in-the-system-account.
 func HasSystemKey(c *contract.Contract, t *contract.Topology, p *contract.Profile) bool {
 	return c.Policy && !p.Builtin && t.Account(p.Name, p.Home) == contract.SystemAccount
 }
@@ -107,6 +110,5 @@ func MintedWithDirectory(c *contract.Contract, t *contract.Topology, p *contract
 	return t.Account(p.Name, p.Home) == contract.SystemAccount && !HasSystemKey(c, t, p)
 }
 
-// SystemRole returns the role of a profile's scoped system key. It starts with the space's name, because all spaces share the system
-// account.
+// SystemRole returns the role of a profile's scoped system key. It starts with the space's name, because all spaces share the system account.
 func SystemRole(space, profile string) string { return space + "/" + profile }

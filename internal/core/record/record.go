@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -22,8 +21,8 @@ type Record struct {
 	Dir, Space string
 }
 
-// ContractOf loads the recorded contract from its file, or the stored one if the file is not there. A path must still contain the contract of
-// the recorded name.
+// ContractOf loads the contract that the record names. If the contract's files are missing, it loads the copy stored in the directory. It fails if
+// the recorded path now contains a contract with another name.
 func ContractOf(r Record) (*contract.Contract, error) {
 	if ManagedByApply(r) {
 		return matrix.LoadFile(show.Relative(filepath.Join(r.Dir, r.Contract)))
@@ -41,30 +40,31 @@ func ContractOf(r Record) (*contract.Contract, error) {
 	if r.Name != "" && r.Name != c.Name {
 		return nil, exit.Refused(fmt.Errorf("space %s: the contract is %q at %s, but the space was provisioned with %q (%s)",
 			r.Space, c.Name, r.Contract, r.Name, r.file()),
-			"put it back, or name its new path: "+r.pointCommand("DIR"))
+			"put it back, or name its new path: "+r.setContractCommand("DIR"))
 	}
 	return c, nil
 }
 
+// ErrContractMoved returns the error for a contract that is no longer at the recorded path.
 func ErrContractMoved(r Record) error {
 	return exit.Failed(fmt.Errorf("the contract of space %s is not at %s, the path recorded in %s", r.Space, r.Contract, r.file()),
-		"where it was moved, name its new place: "+r.pointCommand(r.contractNow()))
+		"where it was moved, name its new place: "+r.setContractCommand(r.contractHint()))
 }
 
 func (r Record) file() string {
 	return show.Path(filepath.Join(r.Dir, "spaces", r.Space, "space.yaml"))
 }
 
-func (r Record) pointCommand(contract string) string {
+func (r Record) setContractCommand(contract string) string {
 	return "cotalctl provision space " + r.Space + " --dir " + show.Arg(r.Dir) + " --contract " + contract
 }
 
 // embeddedContracts caches the embedded contracts that records have named. Callers must not modify them.
 var embeddedContracts sync.Map
 
-// sharedContract loads an embedded contract once, for all spaces of a process. A contract from a file is read each time, as it may change.
+// sharedContract loads an embedded contract only once per process. It reads any other contract on each call, because the files may change.
 func sharedContract(name string) (*contract.Contract, error) {
-	if !slices.Contains(matrix.EmbeddedNames(), name) {
+	if !BuiltIn(name) {
 		return LoadContract(name)
 	}
 	load, _ := embeddedContracts.LoadOrStore(name, sync.OnceValues(func() (*contract.Contract, error) { return LoadContract(name) }))
@@ -85,7 +85,7 @@ func statContract(path string) error {
 
 // ContractName returns the name of the recorded contract. It is "" if an older release recorded only a path.
 func ContractName(r Record) string {
-	if slices.Contains(matrix.EmbeddedNames(), r.Contract) {
+	if BuiltIn(r.Contract) {
 		return r.Contract
 	}
 	return r.Name
@@ -97,7 +97,8 @@ func ManagedByApply(r Record) bool { return r.Contract == filepath.ToSlash(keydi
 // ErrMigrating is wrapped by the error for a space that is being moved or restored, or has moved.
 var ErrMigrating = errors.New("away")
 
-// Here fails if the space is being moved or restored, or has moved. Changes made in this directory would not reach its new location.
+// Here fails if the space is being moved or restored, or has moved; the field Away then gives the reason. A change made in this directory would not
+// reach the space's new location.
 func (r Record) Here() error {
 	if r.Away == "" {
 		return nil
@@ -109,8 +110,8 @@ func (r Record) Here() error {
 // Is reports whether the space uses the named contract.
 func (r Record) Is(name string) bool { return ContractName(r) == name }
 
-// Home returns the folder of a directory that has one folder for each space.
+// Home returns the folder that contains one subfolder for each space of the directory dir.
 func Home(dir string) string { return filepath.Join(dir, "spaces") }
 
-// Folder returns the folder of a space, which has its records and its log.
+// Folder returns the folder that contains a space's records and log.
 func Folder(d *keydir.Dir, space string) string { return filepath.Join(Home(d.Path()), space) }

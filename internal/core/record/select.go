@@ -17,7 +17,7 @@ type Place struct {
 	Named bool   // the user gave --dir, so the directory must exist
 	Space string // "" means the only space
 
-	Home  string    // the records of apply that remember an environment, if they are not those of Dir
+	Home  string    // the folder in which apply has recorded the policy's environment; "" means the folder Home(Dir)
 	Notes io.Writer // may be nil
 }
 
@@ -27,25 +27,25 @@ type Absence int
 // The values of Absence.
 const (
 	MustExist Absence = iota // a missing space is always an error
-	MayBeFree                // allowed if the directory has no spaces: the name is only used to compile
+	MayBeFree                // a missing space is allowed if the directory has no spaces; the name is then only used to compile
 )
 
-// LoadFor is Load for a space that may be provisioned in a directory, and also returns the space's name. An empty name selects the only
-// space. Several spaces must agree on contract and topology, and the returned name is then "". With --contract, any name is accepted.
-func (f Choice) LoadFor(p Place, absent Absence) (*contract.Contract, *contract.Topology, string, error) {
+// LoadFor is like [Choice.Load], but finds the record at p and also returns the space's name. An empty p.Space selects the only space. If there are
+// several, they must have the same contract and topology, and the returned name is "". With --contract, the space need not exist.
+func (choice Choice) LoadFor(p Place, absence Absence) (*contract.Contract, *contract.Topology, string, error) {
 	if err := p.check(); err != nil {
 		return nil, nil, "", err
 	}
 	dir, space := p.Dir, p.Space
 	switch {
-	case f.Contract != "":
-		return f.loadNamed(p)
+	case choice.Contract != "":
+		return choice.loadNamed(p)
 	case space == "":
-		only, rec, err := f.onlySpace(dir)
+		only, rec, err := choice.onlySpace(dir)
 		if err != nil {
 			return nil, nil, "", err
 		}
-		c, t, err := f.Load(rec)
+		c, t, err := choice.Load(rec)
 		return c, t, only, err
 	}
 	names, err := SpacesIn(dir)
@@ -53,20 +53,20 @@ func (f Choice) LoadFor(p Place, absent Absence) (*contract.Contract, *contract.
 		return nil, nil, "", err
 	}
 	rec, err := Read(dir, space)
-	if err == nil && rec.Contract == "" && (absent == MustExist || len(names) > 0) {
+	if err == nil && rec.Contract == "" && (absence == MustExist || len(names) > 0) {
 		err = NoSpace(dir, space, names)
 	}
 	if err != nil {
 		return nil, nil, "", err
 	}
-	c, t, err := f.Load(rec)
+	c, t, err := choice.Load(rec)
 	return c, t, space, err
 }
 
-// loadNamed is LoadFor with --contract. An empty name selects the directory's only space, if that uses the same contract.
-func (f Choice) loadNamed(p Place) (*contract.Contract, *contract.Topology, string, error) {
+// loadNamed implements [Choice.LoadFor] for --contract. An empty p.Space selects the directory's only space, if that space uses the same contract.
+func (choice Choice) loadNamed(p Place) (*contract.Contract, *contract.Topology, string, error) {
 	dir, space := p.Dir, p.Space
-	c, err := p.load(f.Contract, f.Environment)
+	c, err := p.load(choice.Contract, choice.Environment)
 	if err != nil {
 		return nil, nil, "", err
 	}
@@ -87,7 +87,7 @@ func (f Choice) loadNamed(p Place) (*contract.Contract, *contract.Topology, stri
 	if err != nil {
 		return nil, nil, "", err
 	}
-	t, err := TopologyOf(f, c, rec)
+	t, err := TopologyOf(choice, c, rec)
 	return c, t, space, err
 }
 
@@ -105,14 +105,14 @@ func (p Place) check() error {
 
 // onlySpace returns the name of the directory's space if there is exactly one, and the first record. It fails if the spaces differ in
 // contract or topology.
-func (f Choice) onlySpace(dir string) (only string, rec Record, err error) {
+func (choice Choice) onlySpace(dir string) (only string, rec Record, err error) {
 	names, err := SpacesIn(dir)
 	if err != nil || len(names) == 0 {
 		return "", rec, err
 	}
 	for i, name := range names {
 		other, err := Read(dir, name)
-		differ := ""
+		var difference, flag string
 		switch {
 		case err != nil:
 			return "", rec, err
@@ -121,13 +121,13 @@ func (f Choice) onlySpace(dir string) (only string, rec Record, err error) {
 		case i == 0:
 			rec = other
 		case other.Contract != rec.Contract:
-			differ = "contracts"
-		case other.Topology != rec.Topology && f.Topology == "":
-			differ = "topologies"
+			difference, flag = "contracts", "contract"
+		case other.Topology != rec.Topology && choice.Topology == "":
+			difference, flag = "topologies", "topology"
 		}
-		if differ != "" {
-			return "", rec, exit.Usage(fmt.Errorf("--space is required, because there are %d spaces with different %s in %s", len(names), differ, show.Path(dir)),
-				"name one of: "+strings.Join(names, ", ")+"; or --"+map[string]string{"contracts": "contract", "topologies": "topology"}[differ])
+		if difference != "" {
+			return "", rec, exit.Usage(fmt.Errorf("--space is required, because there are %d spaces with different %s in %s",
+				len(names), difference, show.Path(dir)), "name one of: "+strings.Join(names, ", ")+"; or --"+flag)
 		}
 	}
 	if len(names) == 1 {

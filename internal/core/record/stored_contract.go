@@ -15,23 +15,24 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// ContractFiles reads a policy file, or the files of a contract. It leaves out what cannot be read, because loading reports it.
-func ContractFiles(at string) (texts map[string][]byte, policy bool) {
-	if info, err := os.Stat(at); err != nil || info.IsDir() || BuiltIn(at) {
-		texts, _ = matrix.Files(at)
+// ContractFiles reads a policy file, or the files of a contract. It skips unreadable files, because loading the contract reports them.
+func ContractFiles(path string) (texts map[string][]byte, policy bool) {
+	if info, err := os.Stat(path); err != nil || info.IsDir() || BuiltIn(path) {
+		texts, _ = matrix.Files(path)
 		return texts, false
 	}
-	files, err := policyfiles.Read(at) // it leaves a pipe unread
+	files, err := policyfiles.Read(path) // does not consume the input if path is a pipe
 	if err != nil {
 		return nil, false
 	}
-	text, _ := source.Text(at, policyfiles.Text(files))
-	return map[string][]byte{filepath.Base(at): text}, true
+	text, _ := source.Text(path, policyfiles.Text(files))
+	return map[string][]byte{filepath.Base(path): text}, true
 }
 
+// BuiltIn reports whether name is the name of an embedded contract.
 func BuiltIn(name string) bool { return slices.Contains(matrix.EmbeddedNames(), name) }
 
-// VersionOr returns a stored version, or else the name of the contract if that is built in. Such a name stands for a version too.
+// VersionOr returns version. If version is "" and the contract is built in, it returns the contract's name, which serves as the version.
 func VersionOr(version, contract string) string {
 	if version == "" && BuiltIn(contract) {
 		return contract
@@ -39,8 +40,8 @@ func VersionOr(version, contract string) string {
 	return version
 }
 
-// AtEarlierVersion returns the record with a version that the space had before. It may have another name, and a built-in one is stored only once
-// the space leaves it.
+// AtEarlierVersion is like [AtVersion] for an earlier version of the space's contract. It clears Name, because that version may have another name. A
+// built-in contract is stored only when the space stops using it, so the embedded copy is used if there is no stored copy.
 func AtEarlierVersion(r Record, version string) Record {
 	r = AtVersion(r, version)
 	r.Name = ""
@@ -50,8 +51,8 @@ func AtEarlierVersion(r Record, version string) Record {
 	return r
 }
 
-// StoredVersion returns the version of the contract that the space was last provisioned with. It is "" for an embedded contract or an applied
-// policy, and after an earlier release.
+// StoredVersion returns the version of the contract that the space was last provisioned with. It returns "" for an embedded contract, for an applied
+// policy, and if an earlier release of cotalctl provisioned the space.
 func StoredVersion(r Record) (string, error) {
 	if !filepath.IsAbs(r.Contract) {
 		return "", nil
@@ -60,22 +61,22 @@ func StoredVersion(r Record) (string, error) {
 	return stored.Current, err
 }
 
-// AtVersion returns the record with the path of a stored version in place of the contract's own.
+// AtVersion returns the record with Contract set to the path of a stored version.
 func AtVersion(r Record, version string) Record {
 	r.Contract = keydir.ContractPath(r.Dir, r.Space, version)
-	r.Contract, _ = filepath.Abs(r.Contract) // the directory has been opened by this path
+	r.Contract, _ = filepath.Abs(r.Contract) // cannot fail, because the directory was opened by this path
 	return r
 }
 
-// OrStored returns the record with the stored contract if the file is not there, as on a colleague's machine.
+// OrStored points the record to the stored copy of its contract if the original is missing, as on a colleague's machine.
 func OrStored(r Record) Record {
-	if version, _ := StoredVersion(r); version != "" && errors.Is(statContract(r.Contract), fs.ErrNotExist) { // loading reports the file
+	if version, _ := StoredVersion(r); version != "" && errors.Is(statContract(r.Contract), fs.ErrNotExist) { // loading reports an error
 		return AtVersion(r, version)
 	}
 	return r
 }
 
-// StoredContract loads the contract that a space was last provisioned with. It returns nil if that is built in, or is not stored.
+// StoredContract loads the contract that a space was last provisioned with. It returns nil if that contract is built in or is not stored.
 func StoredContract(d *keydir.Dir, space string) (*contract.Contract, error) {
 	rec, err := Read(d.Path(), space)
 	if err != nil {
@@ -88,7 +89,7 @@ func StoredContract(d *keydir.Dir, space string) (*contract.Contract, error) {
 	return ContractOf(AtVersion(rec, version))
 }
 
-// ProvisionedContract returns the contract that a space was last provisioned with, as [Choice.Contract] names it. It is "" if there is no such space.
+// ProvisionedContract returns the name or path of the contract that a space was last provisioned with, or "" if there is no such space.
 func ProvisionedContract(rec Record) (string, error) {
 	version, err := StoredVersion(rec)
 	switch {
@@ -100,19 +101,19 @@ func ProvisionedContract(rec Record) (string, error) {
 	return rec.Contract, err
 }
 
-// Files returns the files that change when [ProvisionedContract] does.
+// Files returns the files that change whenever the result of [ProvisionedContract] changes.
 func Files(rec Record) []string {
 	return []string{filepath.Join(rec.Dir, "spaces", rec.Space, "space.yaml"), keydir.ContractsPath(rec.Dir, rec.Space)}
 }
 
-// VersionOf names the version of a built-in contract, or of one at a path.
+// VersionOf returns the version of a contract, which is given by its built-in name or by its path.
 func VersionOf(contract string) string { return Digest(Choice{Contract: contract}, Record{}) }
 
 // ContractID identifies the contract that a space has now.
 func ContractID(rec Record) string {
-	stored, _ := keydir.ContractsOf(rec.Dir, rec.Space) // whoever loads the contract reports the error
+	stored, _ := keydir.ContractsOf(rec.Dir, rec.Space) // loading the contract reports the error
 	return cmp.Or(stored.Current, rec.Contract)
 }
 
-// RestoredContract is the folder beside a restored space's record that has the backup's contract, unless that is built in.
+// RestoredContract is the folder, next to a restored space's record, that contains the backup's contract unless the contract is built in.
 const RestoredContract = "contract"

@@ -9,40 +9,41 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Adjustable reports whether a space may set a stream's max_bytes. The contract says so with when-full, or by setting both max_bytes and
-// max_age and protecting neither.
+// Adjustable reports whether a space may set a stream's max_bytes. The contract allows this with when-full, or if the stream is updatable and sets
+// both max_bytes and max_age without protecting either.
 func Adjustable(r *contract.Resource) bool {
-	open := func(key string) bool {
+	unprotected := func(key string) bool {
 		limit, _ := r.Config[key].(int64)
 		return limit > 0 && !slices.Contains(r.Protect, key)
 	}
-	return r.WhenFull != "" || r.Update && !r.Bucket && open("max_bytes") && open("max_age")
+	return r.WhenFull != "" || r.Update && !r.Bucket && unprotected("max_bytes") && unprotected("max_age")
 }
 
 // Limited returns the contract with a space's stream limits applied.
 func Limited(c *contract.Contract, info keydir.SpaceInfo) *contract.Contract {
-	l := info.Limits
-	if l == (keydir.Limits{}) {
+	limits := info.Limits
+	if limits == (keydir.Limits{}) {
 		return c
 	}
 	out := *c
 	out.Resources = maps.Clone(c.Resources)
 	for id, r := range c.Resources {
 		if Adjustable(r) {
-			own := *r
-			own.Config = maps.Clone(r.Config)
-			if byPlane := Trimmed(r) && info.Plane && info.Shares; !byPlane {
-				own.Config["max_bytes"] = cmp.Or(l.MaxBytes, r.Config["max_bytes"].(int64))
+			limited := *r
+			limited.Config = maps.Clone(r.Config)
+			if limitedByPlane := Trimmed(r) && info.Plane && info.Shares; !limitedByPlane {
+				limited.Config["max_bytes"] = cmp.Or(limits.MaxBytes, r.Config["max_bytes"].(int64))
 			}
 			if r.WhenFull != contract.RefuseNew {
-				own.Config["max_age"] = cmp.Or(int64(l.MaxAge), r.Config["max_age"].(int64))
-			} else if l.MaxBytes != 0 {
-				own.Config["discard"] = "new"
+				limited.Config["max_age"] = cmp.Or(int64(limits.MaxAge), r.Config["max_age"].(int64))
+			} else if limits.MaxBytes != 0 {
+				limited.Config["discard"] = "new"
 			}
-			out.Resources[id] = &own
+			out.Resources[id] = &limited
 		}
 	}
 	return &out
 }
 
+// Trimmed reports whether a stream's when-full is trim: the stream drops its oldest messages, unless a plane shares it out among its senders.
 func Trimmed(r *contract.Resource) bool { return r.WhenFull == contract.Trim }

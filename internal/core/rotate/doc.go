@@ -1,6 +1,6 @@
 // Package rotate owns cotalctl rotate: it replaces the signing key of an account (signing_key.go), the system account's key and
 // credentials (system.go), and the operator's key (operator.go).
 //
-// Every rotation stores the new key before a server trusts it, so the next run can finish a killed run. The package must not change a
+// Every rotation stores the new key before a server trusts that key, so a killed run can be resumed. The package must not change a
 // grant or a stream.
 package rotate

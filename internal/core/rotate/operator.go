@@ -26,8 +26,8 @@ import (
 // Operator plans to replace the key that signs the directory's accounts. A server trusts the new key only after a restart with the
 // new configuration. The returned function unlocks the directory.
 //
-// With a rootFile, the operator also gets a new root key, whose seed is written only there. If the root was not offline before, that is
-// the only change, and no server needs a restart.
+// If rootFile is set, the operator also gets a new root key, whose seed is written only to that file. If the root key was not offline
+// before, the new root key is the only change, and no server needs a restart.
 func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change, func(), error) {
 	d, err := keydir.Open(req.Dir)
 	if errors.Is(err, keydir.ErrNotMade) {
@@ -47,7 +47,8 @@ func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change
 	change := &space.Change{Plan: space.NewPlan(""), Reached: func() []string { return nil }, Apply: func() error { return nil }}
 	switch {
 	case rootFile == "" && d.RootOffline():
-		err = exit.Refused(errors.New("the root key is offline, and a rotation replaces it too"), "name a file for the new one with --take-root FILE")
+		err = exit.Refused(errors.New("the root key is offline, and a rotation replaces it too"),
+			"name a file for the new one with --take-root FILE")
 	case rootFile == "" || !d.OneOperatorKey():
 		change, err = planOperator(s)
 	}
@@ -63,7 +64,7 @@ func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change
 	return change, s.ReleaseLock, nil
 }
 
-// planRoot extends a change so that it ends with a new root key, whose seed is in file.
+// planRoot extends a change with a last step that replaces the root key. The change writes the new key's seed to file.
 func planRoot(s *space.Space, change *space.Change, file string) error {
 	if files.Inside(s.Dir.Path(), file) {
 		return exit.Usage(errors.New("--take-root names a file inside the directory"), "name a file that you can move to an offline place")
@@ -90,7 +91,7 @@ func planRoot(s *space.Space, change *space.Change, file string) error {
 	return nil
 }
 
-// checkRestartable refuses a new operator while a broker runs on the directory, or while a condition forbids it.
+// checkRestartable refuses to replace the operator while a broker runs on the directory, or while package condition forbids it.
 func checkRestartable(s *space.Space) error {
 	running, err := s.Dir.RunningBroker(s.Env.Context)
 	if err == nil && running != nil {
@@ -111,36 +112,37 @@ func planOperator(s *space.Space) (*space.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	held, warning, err := serverAccounts(s, all)
+	serverJWTs, warning, err := serverAccounts(s, all)
 	if err != nil {
 		return nil, err
 	}
-	next, err := keydir.PlanOperator(s.Dir, all)
+	agentKey, err := keydir.PlanOperator(s.Dir, all)
 	if err != nil {
 		return nil, err
 	}
 	actions := []provision.Action{{Kind: provision.KindKey, Name: "operator key", Action: provision.Create,
-		Diff: []string{s.Dir.SignerKey() + " → a new one" + inAgent(next) + "; the old key is removed from the directory"}}}
+		Diff: []string{s.Dir.SignerKey() + " → a new one" + agentSuffix(agentKey) + "; the old key is removed from the directory"}}}
 	if warning != "" {
 		actions[0].Diff = append(actions[0].Diff, "warning: "+warning)
 	}
 	for _, a := range all {
-		if err := s.Dir.CheckCurrent(a, held); err != nil && !s.Request.Offline {
+		if err := s.Dir.CheckCurrent(a, serverJWTs); err != nil && !s.Request.Offline {
 			return nil, condition.Refusal(condition.Facts{Dir: s.Dir, Superseded: err}, condition.ReplaceOperator)
 		} else if err != nil {
-			actions[0].Diff = append(actions[0].Diff, "warning: the servers have a later version of account "+a.Name+", of which only the revocations stay")
+			actions[0].Diff = append(actions[0].Diff,
+				"warning: the servers have a later version of account "+a.Name+", of which only the revocations stay")
 		}
 	}
-	onServers := keydir.Revocations(held, s.Env.Now())
+	serverRevocations := keydir.Revocations(serverJWTs, s.Env.Now())
 	for _, a := range append([]*keydir.Account{{Name: contract.SystemAccount, Claims: s.Dir.SystemClaims()}}, all...) {
 		diff := []string{"signed by the new operator"}
-		if n := keydir.KeepRevocations(a.Claims, onServers); n > 0 {
+		if n := keydir.KeepRevocations(a.Claims, serverRevocations); n > 0 {
 			diff = append(diff, "keeps "+textfmt.Count(n, "revocation")+" that only the servers had")
 		}
 		actions = append(actions, provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Update, Diff: diff})
 	}
 	return &space.Change{Plan: space.NewPlan("", actions...), Reached: func() []string { return nil }, Apply: func() error {
-		if err := s.Update(func(r accounts.Locked) error { return r.ReplaceOperator(held, s.Env.Rand) }); err != nil {
+		if err := s.Update(func(r accounts.Locked) error { return r.ReplaceOperator(serverJWTs, s.Env.Rand) }); err != nil {
 			return err
 		}
 		return s.WriteConfig()

@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// serverAccounts returns the JWTs that servers have for the accounts: those in resolver folders on this machine and, with --server, those
-// of the running servers. warning names the recorded servers that it could not read.
+// serverAccounts returns the servers' JWTs of the accounts, so that a new operator can keep the revocations in them. It reads the resolver folders
+// on this machine and, with --server, asks the running servers. warning names the recorded servers that could not be read.
 func serverAccounts(s *space.Space, accounts []*keydir.Account) (tokens []string, warning string, err error) {
 	keys := []string{s.Dir.SystemAccount()}
 	for _, a := range accounts {
@@ -25,11 +25,12 @@ func serverAccounts(s *space.Space, accounts []*keydir.Account) (tokens []string
 	tokens = s.Dir.Resolved("", keys)
 	var read, unread []string
 	for _, server := range known {
-		if server.Store == "" { // that is the directory's own store, which is read above
+		if server.Store == "" { // the server uses the directory's own store, which was read above
 			continue
 		}
 		if found := s.Dir.Resolved(server.Store, keys); len(found) > 0 {
-			tokens, read = append(tokens, found...), append(read, server.Address)
+			tokens = append(tokens, found...)
+			read = append(read, server.Address)
 		}
 	}
 	if s.Request.Server != "" {
@@ -62,17 +63,16 @@ func askServers(s *space.Space, keys []string) (tokens []string, err error) {
 		return nil, err
 	}
 	s.Attach()
-	v := &s.Servers
-	defer v.Close()
-	if err := target.InTurn(v.Start, v.LinkAll, v.Missed); err != nil {
+	defer s.Servers.Close()
+	if err := target.InTurn(s.Servers.Start, s.Servers.LinkAll, s.Servers.Missed); err != nil {
 		return nil, err
 	}
 	for _, key := range keys {
-		held, err := s.Servers.JWTsOf(key)
+		serverJWTs, err := s.Servers.JWTsOf(key)
 		if err != nil {
 			return nil, err
 		}
-		tokens = append(tokens, held...)
+		tokens = append(tokens, serverJWTs...)
 	}
 	return tokens, nil
 }

@@ -18,15 +18,15 @@ import (
 
 const hintAgain = "run it again: it continues where it stopped"
 
-// keyProbe is a user of one signing key, connected to every named server that admits it. A server may store a JWT without enforcing it, so
-// only a closed connection proves that a key was removed.
+// keyProbe is a test user of one signing key, connected to every named server that admits the user. A server may store an account JWT without
+// enforcing it, so only a closed connection proves that a key was removed.
 type keyProbe struct {
-	work   *space.Space
-	key    *keyRotation
-	public string
-	conns  []*nats.Conn
-	closed []chan struct{}
-	absent []string // servers that refused the probe
+	space     *space.Space
+	key       *keyRotation
+	public    string // the signing key under test
+	conns     []*nats.Conn
+	closed    []chan struct{} // closed[i] is closed when conns[i] closes
+	refusedBy []string        // servers that refused the probe
 }
 
 func (p *keyProbe) close() {
@@ -37,32 +37,34 @@ func (p *keyProbe) close() {
 
 // newProbe connects a user of one of the account's signing keys. If the key's seed is gone, the probe has no connections.
 func newProbe(s *space.Space, k *keyRotation, public string) (*keyProbe, error) {
-	p := &keyProbe{work: s, key: k, public: public}
-	kept, err := s.Dir.HasSeed(public)
-	if err != nil || !kept {
+	p := &keyProbe{space: s, key: k, public: public}
+	hasSeed, err := s.Dir.HasSeed(public)
+	if err != nil || !hasSeed {
 		return p, err
 	}
-	if held, _ := keydir.AgentKey(s.Dir, public); held != nil && public == k.rotation.Old && held.Ready() != nil { // HasSeed has read it
-		fmt.Fprintf(s.Env.Notes, "cotalctl: note: the ssh-agent lacks the old key %s, so no login tests its removal\n", held.Fingerprint())
+	agentKey, _ := keydir.AgentKey(s.Dir, public) // HasSeed has already read the key without an error
+	if agentKey != nil && public == k.rotation.Old && agentKey.Ready() != nil {
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: the ssh-agent lacks the old key %s, so no login tests its removal\n", agentKey.Fingerprint())
 		return p, nil
 	}
 	for _, url := range s.Servers.MemberURLs() {
 		nc, closed, err := p.dial(url)
 		switch {
 		case errors.Is(err, nats.ErrAuthorization):
-			p.absent = append(p.absent, url)
+			p.refusedBy = append(p.refusedBy, url)
 		case err != nil:
 			p.close()
 			return nil, err
 		default:
-			p.conns, p.closed = append(p.conns, nc), append(p.closed, closed)
+			p.conns = append(p.conns, nc)
+			p.closed = append(p.closed, closed)
 		}
 	}
 	return p, nil
 }
 
 func (p *keyProbe) dial(url string) (*nats.Conn, chan struct{}, error) {
-	w := p.work
+	s := p.space
 	cred, err := p.mint()
 	if err != nil {
 		return nil, nil, err
@@ -72,17 +74,17 @@ func (p *keyProbe) dial(url string) (*nats.Conn, chan struct{}, error) {
 		return nil, nil, err
 	}
 	closed := make(chan struct{})
-	opts = append(append(opts, w.Servers.Options()...), nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
-	nc, err := connect.To(w.Env.Context, url, opts...)
+	opts = append(append(opts, s.Servers.Options()...), nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
+	nc, err := connect.To(s.Env.Context, url, opts...)
 	if err != nil && !errors.Is(err, nats.ErrAuthorization) {
-		err = w.Servers.Unreachable(err, cred.ConnectBytes(space.ClientName))
+		err = s.Servers.Unreachable(err, cred.ConnectBytes(space.ClientName))
 	}
 	return nc, closed, err
 }
 
 func (p *keyProbe) mint() (*mint.Credential, error) {
-	w := p.work
-	key, err := w.Dir.Key(p.key.account, p.public)
+	s := p.space
+	key, err := s.Dir.Key(p.key.account, p.public)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +93,7 @@ func (p *keyProbe) mint() (*mint.Credential, error) {
 	if err != nil {
 		return nil, err
 	}
-	return space.MintProbe(w.Env, issuer, p.key.account)
+	return space.MintProbe(s.Env, issuer, p.key.account)
 }
 
 // checkAdmits fails unless every named server admits a user of the key.
@@ -101,22 +103,22 @@ func checkAdmits(s *space.Space, k *keyRotation, public string) error {
 		return err
 	}
 	defer p.close()
-	if len(p.absent) > 0 || len(p.conns) == 0 {
-		at := connect.Redacted(strings.Join(p.absent, ","))
+	if len(p.refusedBy) > 0 || len(p.conns) == 0 {
+		at := connect.Redacted(strings.Join(p.refusedBy, ","))
 		return exit.Refused(fmt.Errorf("server %s rejects users of the new key %s of account %s", at, public, k.account.Name),
 			"run cotalctl rotate signing-key again without --remove-old, and check with cotalctl doctor that all servers are one cluster")
 	}
 	return nil
 }
 
-// awaitDistrusted waits until every server has closed the probe's connection, and checks that none admits it again.
+// awaitDistrusted waits until every server has closed the probe's connection, and checks that no server admits a new user of the key.
 func (p *keyProbe) awaitDistrusted() error {
-	w := p.work
-	still := fmt.Sprintf("account %s: a user of the old key %s is still connected", p.key.account.Name, p.public)
-	if err := awaitClosed(w, still, p.closed...); err != nil {
+	s := p.space
+	timeoutMessage := fmt.Sprintf("account %s: a user of the old key %s is still connected", p.key.account.Name, p.public)
+	if err := awaitClosed(s, timeoutMessage, p.closed...); err != nil {
 		return err
 	}
-	again, err := newProbe(w, p.key, p.public)
+	again, err := newProbe(s, p.key, p.public)
 	if err != nil {
 		return err
 	}
@@ -127,17 +129,17 @@ func (p *keyProbe) awaitDistrusted() error {
 	return nil
 }
 
-// awaitClosed waits until the servers have closed the connections. On a timeout it fails with the message still.
-func awaitClosed(s *space.Space, still string, connections ...chan struct{}) error {
-	end := time.NewTimer(s.Servers.Timeout)
-	defer end.Stop()
+// awaitClosed waits until the servers have closed the connections. On a timeout, it fails with timeoutMessage.
+func awaitClosed(s *space.Space, timeoutMessage string, connections ...chan struct{}) error {
+	timer := time.NewTimer(s.Servers.Timeout)
+	defer timer.Stop()
 	for _, closed := range connections {
 		select {
 		case <-closed:
 		case <-s.Env.Context.Done():
 			return s.Env.Context.Err()
-		case <-end.C:
-			return exit.Failed(errors.New(still), hintAgain)
+		case <-timer.C:
+			return exit.Failed(errors.New(timeoutMessage), hintAgain)
 		}
 	}
 	return nil

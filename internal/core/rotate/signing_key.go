@@ -12,12 +12,12 @@ import (
 
 // keyRotation is the state of one account's signing key rotation.
 type keyRotation struct {
-	name     string // the account's name in the topology
-	account  *keydir.Account
-	rotation *keydir.Rotation // nil if no rotation has begun
-	seed     bool             // the new key's seed is stored
-	overlap  bool             // the account has both keys
-	dropped  bool             // the account has only the new key
+	name        string // the account's name in the topology
+	account     *keydir.Account
+	rotation    *keydir.Rotation // nil if no rotation has begun
+	hasSeed     bool             // the new key's seed is stored
+	hasBothKeys bool             // the account has both keys
+	oldRemoved  bool             // the account has only the new key
 }
 
 func readRotation(s *space.Space, name string) (*keyRotation, error) {
@@ -31,9 +31,9 @@ func readRotation(s *space.Space, name string) (*keyRotation, error) {
 		return k, err
 	}
 	signers := k.account.Claims.SigningKeys
-	k.overlap = signers.Contains(k.rotation.Old) && signers.Contains(k.rotation.New)
-	k.dropped = !signers.Contains(k.rotation.Old) && signers.Contains(k.rotation.New)
-	k.seed, err = s.Dir.HasSeed(k.rotation.New)
+	k.hasBothKeys = signers.Contains(k.rotation.Old) && signers.Contains(k.rotation.New)
+	k.oldRemoved = !signers.Contains(k.rotation.Old) && signers.Contains(k.rotation.New)
+	k.hasSeed, err = s.Dir.HasSeed(k.rotation.New)
 	return k, err
 }
 
@@ -41,19 +41,19 @@ func keyAction(s *space.Space, k *keyRotation) provision.Action {
 	return provision.Action{Kind: provision.KindKey, Name: s.AccountLabel(k.name) + " signing key", Account: k.name, Action: provision.None}
 }
 
-// planRotations inspects the accounts for the rotations that are in progress. With dropOld, the accounts lose their old keys.
+// planRotations plans the account changes for the rotations that are in progress. With dropOld, the plan removes the old keys.
 func planRotations(s *space.Space, keys []*keyRotation, dropOld bool) (*space.AccountPlan, error) {
 	edit := space.AccountEdit{Rotations: map[string]*keydir.Rotation{}, DropOld: dropOld, Keep: true}
 	for _, k := range keys {
-		hasNewKey := k.overlap || k.dropped
-		if k.rotation != nil && k.seed && (hasNewKey || !dropOld) {
+		hasNewKey := k.hasBothKeys || k.oldRemoved
+		if k.rotation != nil && k.hasSeed && (hasNewKey || !dropOld) {
 			edit.Rotations[k.name] = k.rotation
 		}
 	}
 	return space.PlanAccounts(s, edit)
 }
 
-// readRotations reads the progress of the key rotation in one account, or in all accounts for "". It fails if a server was not reached.
+// readRotations reads the state of the key rotation in one account, or in all accounts if account is "". It fails if a server was not reached.
 func readRotations(s *space.Space, account string) ([]*keyRotation, error) {
 	if err := s.MissedServers(); err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func readRotations(s *space.Space, account string) ([]*keyRotation, error) {
 	return keys, nil
 }
 
-// AddKey plans to add a new signing key next to the old one, in one account or in all for "".
+// AddKey plans to add a new signing key next to the old key, in one account, or in all accounts if account is "".
 func AddKey(s *space.Space, account string) (*space.Change, error) {
 	keys, err := readRotations(s, account)
 	if err != nil {
@@ -82,41 +82,42 @@ func AddKey(s *space.Space, account string) (*space.Change, error) {
 		return nil, err
 	}
 	actions := accountPlan.Actions()
-	var head []provision.Action
+	var keyActions []provision.Action
 	for _, k := range keys {
-		act := addition(s, k)
-		if act.Action == provision.Create && (k.rotation == nil || !k.seed) { // the key is not generated yet
+		act := planAddition(s, k)
+		if act.Action == provision.Create && (k.rotation == nil || !k.hasSeed) { // the key is not generated yet
 			agent, err := s.Agent()
 			if err != nil {
 				return nil, err
 			}
-			next, err := agent.Reserve(keydir.ForSigning, keydir.SigningPurpose(k.account.Name))
+			agentKey, err := agent.Reserve(keydir.ForSigning, keydir.SigningPurpose(k.account.Name))
 			if err != nil {
 				return nil, err
 			}
 			for i := range actions {
 				if actions[i].Account == k.name && actions[i].Action != provision.Refuse {
 					actions[i].Action, actions[i].Diff = provision.Update, append(actions[i].Diff,
-						"signing_keys: a new one beside "+k.account.Signing+inAgent(next))
+						"signing_keys: a new one beside "+k.account.Signing+agentSuffix(agentKey))
 				}
 			}
 		}
-		head = append(head, act)
+		keyActions = append(keyActions, act)
 	}
-	return s.AccountChange(space.NewPlan(s.Name, append(head, actions...)...), func() error { return addKeys(s, keys, accountPlan.Edit) }), nil
+	return s.AccountChange(space.NewPlan(s.Name, append(keyActions, actions...)...), func() error { return addKeys(s, keys, accountPlan.Edit) }), nil
 }
 
-// addition returns the plan action for adding a key.
-func addition(s *space.Space, k *keyRotation) provision.Action {
+// planAddition returns the plan action for adding a key.
+func planAddition(s *space.Space, k *keyRotation) provision.Action {
 	act := keyAction(s, k)
 	switch {
-	case k.dropped:
+	case k.oldRemoved:
 		act.Diff = []string{fmt.Sprintf("the removal of %s has begun: finish it with --remove-old", k.rotation.Old)}
-	case k.overlap && !k.seed:
+	case k.hasBothKeys && !k.hasSeed:
 		act.Action = provision.Refuse
 		act.Reason = fmt.Sprintf("the seed of the new key %s is missing: restore it from a backup of %s", k.rotation.New, show.Path(s.Dir.Path()))
-	case k.overlap:
-		act.Diff = []string{fmt.Sprintf("%s is trusted as well as %s: mint every credential again, then run this with --remove-old", k.rotation.New, k.rotation.Old)}
+	case k.hasBothKeys:
+		act.Diff = []string{fmt.Sprintf("%s is trusted as well as %s: mint every credential again, then run this with --remove-old",
+			k.rotation.New, k.rotation.Old)}
 	case k.rotation == nil && k.account.PlainSigners() != 1:
 		act.Action = provision.Refuse
 		act.Reason = fmt.Sprintf("the account has %d signing keys and no record of which is the older: remove the others by hand",
@@ -133,13 +134,13 @@ func addKeys(s *space.Space, planned []*keyRotation, edit space.AccountEdit) err
 	var keys []*keyRotation
 	for _, k := range planned {
 		begun := *k
-		if !k.dropped {
+		if !k.oldRemoved {
 			r, err := s.Dir.BeginRotation(specs.Spec(k.name).AccountSpec)
 			if err != nil {
 				return err
 			}
 			begun.rotation = r
-			begun.seed = true
+			begun.hasSeed = true
 		}
 		keys = append(keys, &begun)
 	}
@@ -158,8 +159,8 @@ func addKeys(s *space.Space, planned []*keyRotation, edit space.AccountEdit) err
 	return nil
 }
 
-// inAgent is the end of a plan's line about a new key, which is nil for a file.
-func inAgent(key *signer.Key) string {
+// agentSuffix returns the text that a plan appends for a new key in the ssh-agent. It returns "" if key is nil, which means a key in a file.
+func agentSuffix(key *signer.Key) string {
 	if key == nil {
 		return ""
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// RemoveOldKey plans to remove the old signing key of one account, or of all for "". Unless abandon is set, it refuses if a user has no
-// credential from the new key, or if a delivered file still depends on the old one.
-func RemoveOldKey(s *space.Space, account string, abandon bool, find func(space string) ([]Delivered, error)) (*space.Change, error) {
+// RemoveOldKey plans to remove the old signing key of one account, or of all accounts if account is "". Unless abandon is set, it refuses if a user
+// has no credential from the new key, or if a file that apply has delivered still depends on the old key.
+func RemoveOldKey(s *space.Space, account string, abandon bool, findDelivered func(space string) ([]Delivered, error)) (*space.Change, error) {
 	keys, err := readRotations(s, account)
 	if err != nil {
 		return nil, err
@@ -26,38 +26,38 @@ func RemoveOldKey(s *space.Space, account string, abandon bool, find func(space 
 	if err != nil {
 		return nil, err
 	}
-	delivered, err := find(s.Name)
-	if err != nil && !abandon { // after a theft, nothing may hold the removal up
+	delivered, err := findDelivered(s.Name)
+	if err != nil && !abandon { // with abandon, no error may delay the removal of a stolen key
 		return nil, err
 	}
-	var head []provision.Action
+	var keyActions []provision.Action
 	for _, k := range keys {
-		act, err := removal(s, k, abandon)
+		act, err := planRemoval(s, k, abandon)
 		if err != nil {
 			return nil, err
 		}
-		if act.Action == provision.Delete && !k.dropped {
-			addDelivered(s, k, &act, abandon, delivered)
+		if act.Action == provision.Delete && !k.oldRemoved {
+			checkDelivered(s, k, &act, abandon, delivered)
 		}
-		head = append(head, act)
+		keyActions = append(keyActions, act)
 	}
-	plan := space.NewPlan(s.Name, append(head, accountPlan.Actions()...)...)
+	plan := space.NewPlan(s.Name, append(keyActions, accountPlan.Actions()...)...)
 	return s.AccountChange(plan, func() error { return removeOldKeys(s, keys, accountPlan) }), nil
 }
 
-// removal returns the plan action for removing an old key.
-func removal(s *space.Space, k *keyRotation, abandon bool) (provision.Action, error) {
+// planRemoval returns the plan action for removing an old key.
+func planRemoval(s *space.Space, k *keyRotation, abandon bool) (provision.Action, error) {
 	act := keyAction(s, k)
 	switch {
 	case k.rotation == nil:
 		act.Diff = []string{"no rotation is in progress"}
 		return act, nil
-	case !k.seed:
+	case !k.hasSeed:
 		act.Action = provision.Refuse
 		act.Reason = fmt.Sprintf("the seed of the new key %s is missing, so no key would be left to sign with: restore it from a backup of %s",
 			k.rotation.New, show.Path(s.Dir.Path()))
 		return act, nil
-	case !k.overlap && !k.dropped:
+	case !k.hasBothKeys && !k.oldRemoved:
 		act.Action, act.Reason = provision.Refuse, "the account does not name the new key yet: run it without --remove-old first"
 		return act, nil
 	}
@@ -65,14 +65,14 @@ func removal(s *space.Space, k *keyRotation, abandon bool) (provision.Action, er
 	if slices.ContainsFunc(s.Info.Scoped, func(scoped keydir.ScopedKey) bool { return scoped.Account == k.name }) {
 		act.Diff = append(act.Diff, "the scoped keys of profiles stay, and so do their users; cotalctl deprovision scoped NAME removes one")
 	}
-	if k.dropped {
-		return act, nil // an earlier run checked the holders before it dropped the key
+	if k.oldRemoved {
+		return act, nil // an earlier run checked the credentials before it removed the key
 	}
-	return act, addEndedCredentials(s, k, &act, abandon)
+	return act, listInvalidated(s, k, &act, abandon)
 }
 
-// addEndedCredentials lists the credentials that stop working without the old key, and refuses the action if a user has no other.
-func addEndedCredentials(s *space.Space, k *keyRotation, act *provision.Action, abandon bool) error {
+// listInvalidated adds to act the credentials that stop working without the old key. It refuses the action if a user has no other credential.
+func listInvalidated(s *space.Space, k *keyRotation, act *provision.Action, abandon bool) error {
 	records, err := credentialsOf(s, k.account, !abandon)
 	if err != nil {
 		return err
@@ -81,20 +81,20 @@ func addEndedCredentials(s *space.Space, k *keyRotation, act *provision.Action, 
 	if err != nil {
 		return err
 	}
-	h := holders(s.Contract, records, k.account.Claims.Revocations, k.rotation)
+	h := classifyCredentials(s.Contract, records, k.account.Claims.Revocations, k.rotation)
 	for _, i := range h.replaced {
 		act.Diff = append(act.Diff, "invalidates "+minted.Describe(i)+" whose user has a credential from the new key")
 	}
-	for _, i := range h.left {
+	for _, i := range h.unreplaced {
 		act.Diff = append(act.Diff, "invalidates "+minted.Describe(i)+" whose user has no other credential")
 	}
 	switch {
 	case abandon:
-	case len(h.left) > 0:
+	case len(h.unreplaced) > 0:
 		act.Action = provision.Refuse
 		act.Reason = fmt.Sprintf("%s is signed by the old key, and its user has no other credential (%d in all): mint it again, revoke it, "+
-			"wait until it expires, or give it up with --abandon", minted.Describe(h.left[0]), len(h.left))
-	case h.fresh == 0 && !complete:
+			"wait until it expires, or give it up with --abandon", minted.Describe(h.unreplaced[0]), len(h.unreplaced))
+	case h.newCount == 0 && !complete:
 		act.Action = provision.Refuse
 		act.Reason = "no credential is known to be minted with the new key, and older ones may not be on record: " +
 			"mint the credentials that you need again, or run this with --abandon"
@@ -105,57 +105,58 @@ func addEndedCredentials(s *space.Space, k *keyRotation, act *provision.Action, 
 // Delivered is a file in a folder that apply has written credentials to.
 type Delivered struct {
 	Path      string
-	Inherited bool // the directory was in another place then: it has moved since, or is a copy
+	Inherited bool // the space directory has been moved or copied since apply wrote the file
 	keydir.Issued
 }
 
-// addDelivered refuses to remove the key of a file that works. A run of apply renews only the files of its own folder.
-func addDelivered(s *space.Space, k *keyRotation, act *provision.Action, abandon bool, delivered []Delivered) {
-	var held []Delivered
-	place := func(file Delivered) [2]string { return [2]string{filepath.Dir(file.Path), file.User} }
+// checkDelivered adds to act the valid delivered files that the old key signed. Unless abandon is set, it refuses the action if such a file has no
+// renewed file in the same folder. Each run of apply renews the files of only one folder.
+func checkDelivered(s *space.Space, k *keyRotation, act *provision.Action, abandon bool, delivered []Delivered) {
+	var unrenewed []Delivered
+	folderAndUser := func(file Delivered) [2]string { return [2]string{filepath.Dir(file.Path), file.User} }
 	works := func(file Delivered) bool {
 		return file.Expires >= s.Env.Now().Unix() && !jwtplan.IsRevoked(k.account.Claims.Revocations, file.Issued)
 	}
 	var listed map[string]*keydir.Member
-	if roster, err := s.Dir.Roster(s.Name); err == nil { // without it, no file counts as renewed
-		listed = roster.Users
+	if users, err := s.Dir.Roster(s.Name); err == nil { // without the listed users, no file counts as renewed
+		listed = users.Users
 	}
 	renewed := map[[2]string]bool{}
 	for _, file := range delivered {
 		name := filepath.Base(file.Path)
-		ownName := listed[strings.TrimSuffix(name, filepath.Ext(name))] != nil // the one that apply writes, and clients read
-		renewed[place(file)] = renewed[place(file)] || ownName && file.Issuer == k.rotation.New && works(file)
+		isUserFile := listed[strings.TrimSuffix(name, filepath.Ext(name))] != nil // apply writes this file name, and clients read it
+		renewed[folderAndUser(file)] = renewed[folderAndUser(file)] || isUserFile && file.Issuer == k.rotation.New && works(file)
 	}
 	for _, file := range delivered {
 		if works(file) && file.Issuer == k.rotation.Old {
-			if !renewed[place(file)] { // otherwise it is a saved copy
-				held = append(held, file)
+			if !renewed[folderAndUser(file)] { // otherwise the file is only a saved copy
+				unrenewed = append(unrenewed, file)
 			}
 			act.Diff = append(act.Diff, "invalidates the file "+show.Path(file.Path))
 		}
 	}
-	if len(held) == 0 || abandon {
+	if len(unrenewed) == 0 || abandon {
 		return
 	}
 	remedy := "run apply with that folder, delete the file, or give it up with --abandon"
-	if held[0].Inherited {
+	if unrenewed[0].Inherited {
 		remedy = "it was delivered from another place; in a drill, leave that folder alone and add --abandon; if the directory has moved, " + remedy
 	}
 	act.Action = provision.Refuse
-	act.Reason = fmt.Sprintf("%s is signed by the old key (%d in all): %s", show.Path(held[0].Path), len(held), remedy)
+	act.Reason = fmt.Sprintf("%s is signed by the old key (%d in all): %s", show.Path(unrenewed[0].Path), len(unrenewed), remedy)
 }
 
 // removeOldKeys pushes the accounts without their old keys. It ends a rotation once the servers refuse the old key and admit the new key.
 func removeOldKeys(s *space.Space, all []*keyRotation, accountPlan *space.AccountPlan) error {
 	keys := slice.Filter(all, func(k *keyRotation) bool { return k.rotation != nil })
-	var old []*keyProbe
+	var oldKeyProbes []*keyProbe
 	defer func() {
-		for _, p := range old {
+		for _, p := range oldKeyProbes {
 			p.close()
 		}
 	}()
 	for _, k := range keys {
-		if k.overlap { // if a killed run dropped the old key, the servers may not know the new one yet
+		if k.hasBothKeys { // if a killed run dropped the old key, the servers may not know the new one yet
 			if err := checkAdmits(s, k, k.rotation.New); err != nil {
 				return err
 			}
@@ -164,13 +165,13 @@ func removeOldKeys(s *space.Space, all []*keyRotation, accountPlan *space.Accoun
 		if err != nil {
 			return err
 		}
-		old = append(old, p)
+		oldKeyProbes = append(oldKeyProbes, p)
 	}
 	if err := accountPlan.Sync(); err != nil {
 		return err
 	}
 	for i, k := range keys {
-		if err := old[i].awaitDistrusted(); err != nil {
+		if err := oldKeyProbes[i].awaitDistrusted(); err != nil {
 			return err
 		}
 		if err := checkAdmits(s, k, k.rotation.New); err != nil {

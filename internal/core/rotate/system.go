@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// System replaces the signing key of the system account and every system credential.
+// System plans to replace the signing key of the system account and every system credential.
 func System(s *space.Space) (*space.Change, error) {
 	if err := s.MissedServers(); err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func System(s *space.Space) (*space.Change, error) {
 	return s.AccountChange(plan, func() error { return replaceSystemKey(s, space.MintSystem(s.Env, next)) }), nil
 }
 
-// nextSystemProfiles returns the system profiles to mint: those of this space's contract, and those in old that only another space's
+// nextSystemProfiles returns the system profiles to mint: the profiles of this space's contract, and the profiles in old that only another space's
 // contract declares. All spaces share creds/, and the other space's authority plane would stop without its credentials.
 func nextSystemProfiles(s *space.Space, old []string) (map[string]credential.Order, error) {
 	next := space.SystemProfiles(s.Contract, s.Topology, s.Name)
@@ -99,15 +99,16 @@ func systemPlan(s *space.Space, old []string, next map[string]credential.Order) 
 	}
 	for _, name := range sorted.Keys(next) {
 		if !slices.Contains(old, name) {
-			actions = append(actions, provision.Action{Kind: provision.KindCredential, Name: name, Account: contract.SystemAccount, Action: provision.Create})
+			actions = append(actions,
+				provision.Action{Kind: provision.KindCredential, Name: name, Account: contract.SystemAccount, Action: provision.Create})
 		}
 	}
 	for _, role := range sorted.Keys(keydir.ScopesByRole(s.Dir.SystemClaims(), "")) {
-		then := "its users are disconnected: apply the policy and mint them again"
+		consequence := "its users are disconnected: apply the policy and mint them again"
 		if role == space.AdminRole {
-			then = "cotalctl login needs it: run callout provision again"
+			consequence = "cotalctl login needs it: run callout provision again"
 		}
-		actions = append(actions, space.SystemKeyAction(role, provision.Delete, then))
+		actions = append(actions, space.SystemKeyAction(role, provision.Delete, consequence))
 	}
 	return space.NewPlan("", actions...), nil
 }
@@ -115,12 +116,12 @@ func systemPlan(s *space.Space, old []string, next map[string]credential.Order) 
 // replaceSystemKey replaces the system key so that the credential for pushing accounts always works. The servers trust both keys before the
 // files are replaced, and the new credential is tested before the old key is removed.
 func replaceSystemKey(s *space.Space, mintAll space.SystemMinter) error {
-	held, err := s.Servers.JWTsOf(s.Dir.SystemAccount())
+	serverJWTs, err := s.Servers.JWTsOf(s.Dir.SystemAccount())
 	if err != nil {
 		return err
 	}
 	err = changeSystem(s, func(r accounts.Locked) error {
-		return r.AddSystemKey(held, keydir.Options{Now: s.Env.Now(), Rand: s.Env.Rand, MintSystem: mintAll})
+		return r.AddSystemKey(serverJWTs, keydir.Options{Now: s.Env.Now(), Rand: s.Env.Rand, MintSystem: mintAll})
 	})
 	if err != nil {
 		return err
@@ -147,7 +148,7 @@ func replaceSystemKey(s *space.Space, mintAll space.SystemMinter) error {
 	return s.Dir.EndSystem()
 }
 
-// changeSystem returns once every server has a change of the system account.
+// changeSystem edits the system account, pushes it, and returns once every server has the change.
 func changeSystem(s *space.Space, edit func(accounts.Locked) error) error {
 	if err := target.InTurn(func() error { return s.Update(edit) }, s.WriteConfig, s.Servers.PushAndVerify); err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// HostCredentials returns the valid credentials that mint has issued beside the plane.
+// HostCredentials returns the valid credentials that cotalctl mint, and not the plane, is responsible for. See [minting.OfHost].
 func (r *Resident) HostCredentials() ([]keydir.Issued, error) {
 	return r.valid(func(i keydir.Issued) bool { return minting.OfHost(r.Contract, i) })
 }
@@ -21,7 +21,7 @@ func (r *Resident) Unledgered() ([]keydir.Issued, error) {
 	})
 }
 
-// valid returns the recorded credentials that keep accepts, unless they are expired or revoked.
+// valid returns the recorded credentials for which keep returns true. It omits credentials that are expired or revoked, or whose key was removed.
 func (r *Resident) valid(keep func(keydir.Issued) bool) (found []keydir.Issued, err error) {
 	issued, err := r.Dir.Issued(r.Name, r.env.Now())
 	issued = slice.Filter(issued, keep)
@@ -29,7 +29,7 @@ func (r *Resident) valid(keep func(keydir.Issued) bool) (found []keydir.Issued, 
 		return nil, err
 	}
 	for _, name := range r.Topology.Accounts {
-		account, err := r.Dir.Account(r.Name, keydir.AccountID(r.Topology.Accounts, name))
+		account, err := r.loaded().Account(name)
 		if err != nil {
 			return nil, err
 		}

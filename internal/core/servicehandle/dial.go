@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
-// DutyName is the name of a connection that [Resident.Dial] opens with a profile.
+// DutyName returns the name of the connection that [Resident.Dial] opens for a profile.
 func DutyName(profile string) string { return space.ClientName + " " + profile + space.SelfRenewing }
 
 // Dial connects with the credential that d describes. Each reconnect uses a new JWT for the same key, so an expiry only causes a reconnect.
@@ -35,7 +35,7 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 			return nil, err
 		}
 	}
-	fresh := func() (string, error) {
+	signJWT := func() (string, error) {
 		if p != nil && p.Trust == contract.TrustSealed {
 			return r.signSealed(context.WithoutCancel(ctx), p, public)
 		}
@@ -45,7 +45,7 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 		}
 		return cred.JWT, nil
 	}
-	options := slices.Concat([]nats.Option{nats.UserJWT(firstTwice(fresh), key.Sign), nats.CustomInboxPrefix(inbox),
+	options := slices.Concat([]nats.Option{nats.UserJWT(reuseFirstResult(signJWT), key.Sign), nats.CustomInboxPrefix(inbox),
 		nats.Name(DutyName(d.Profile)), nats.Timeout(r.req.Timeout), connect.Quiet()}, r.req.Options, more)
 	nc, err := connect.To(ctx, r.req.Server, lasting.Options(options...)...)
 	if err != nil {
@@ -54,8 +54,8 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 	return nc, nil
 }
 
-// firstTwice returns the first result of sign twice. nats.go calls the callback once to test it, and immediately again to connect.
-func firstTwice(sign func() (string, error)) func() (string, error) {
+// reuseFirstResult wraps sign so that the first two calls share one result. nats.go calls the callback once to test it, and then again to connect.
+func reuseFirstResult(sign func() (string, error)) func() (string, error) {
 	var calls atomic.Int64
 	first := sync.OnceValues(sign)
 	return func() (string, error) {

@@ -25,11 +25,11 @@ type Duty struct {
 	Values   map[string]any
 	TTL      time.Duration // 0 means the profile's default
 	KeyParam string        // if set, the parameter that gets the user's public key
-	Fetched  bool          // see [keydir.Issued]
-	Marks    []string      // further tags
+	Fetched  bool          // the user fetches a new credential when needed; see [keydir.Issued]
+	Marks    []string      // additional tags for the JWT
 }
 
-// PlaneMark is the tag of a credential that a plane signs for itself, with a profile that people can have too.
+// PlaneMark tags a credential that the plane signs for its own use, if people can have credentials of the same profile.
 const PlaneMark = "cotalctl.plane:yes"
 
 func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credential, *mint.Issuer, error) {
@@ -50,7 +50,7 @@ func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credenti
 	if d.KeyParam != "" {
 		o.Input.Values[d.KeyParam] = o.Key
 	}
-	return r.within(ctx).IssueIn(r.Dir, r.Name, account, o)
+	return r.envWith(ctx).IssueIn(r.Dir, r.Name, account, o)
 }
 
 // Sign mints a credential without recording it.
@@ -70,14 +70,15 @@ func (r *Resident) Mint(ctx context.Context, d Duty) (*minting.Minted, error) {
 	if d.KeyParam != "" {
 		in.Values[d.KeyParam] = cred.PublicKey
 	}
-	out, err := minting.Record(r.within(ctx), r.loaded(), minting.Signed{Credential: cred, Issuer: issuer, Profile: profile, Input: in, Fetched: d.Fetched})
+	signed := minting.Signed{Credential: cred, Issuer: issuer, Profile: profile, Input: in, Fetched: d.Fetched}
+	out, err := minting.Record(r.envWith(ctx), r.loaded(), signed)
 	if err == nil && d.Account == "" {
 		out.Others = compile.Accounts(r.Contract, r.Topology, profile)[1:]
 	}
 	return out, err
 }
 
-// signSealed signs a JWT that never expires. Only Dial may call it, because there the user's key never leaves memory.
+// signSealed signs a JWT that never expires. Only [Resident.Dial] may call it, because Dial keeps the user's key only in memory.
 func (r *Resident) signSealed(ctx context.Context, p *contract.Profile, user string) (string, error) {
 	name := r.Topology.Account(p.Name, p.Home)
 	key, account, err := r.Dir.SigningKey(r.Name, keydir.AccountID(r.Topology.Accounts, name))
@@ -91,12 +92,13 @@ func (r *Resident) signSealed(ctx context.Context, p *contract.Profile, user str
 	if err != nil {
 		return "", err
 	}
-	sets, err := credential.Order{Contract: r.Contract, Topology: r.Topology, Profile: p, Judge: space.JudgeOf(&r.env)}.Granted(scope, []string{name})
+	order := credential.Order{Contract: r.Contract, Topology: r.Topology, Profile: p, Judge: space.JudgeOf(&r.env)}
+	sets, err := order.Granted(scope, []string{name})
 	if err != nil {
 		return "", err
 	}
 	request := mint.Request{Set: sets[0], Profile: p, Name: p.Name, UserPublic: user}
-	if request.Now, err = r.within(ctx).Minter().IssueTime(account.Claims.Revocations[jwt.All]); err != nil {
+	if request.Now, err = r.envWith(ctx).Minter().IssueTime(account.Claims.Revocations[jwt.All]); err != nil {
 		return "", err
 	}
 	if request.Tags, err = scope.Tags(); err != nil {

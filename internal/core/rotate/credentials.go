@@ -13,17 +13,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// keyHolders classifies an account's credentials before its old signing key is removed.
-type keyHolders struct {
-	replaced []keydir.Issued // signed by the old key; the user also has one from the new key
-	left     []keydir.Issued // signed by the old key; the user has no other
-	fresh    int             // number signed by the new key
+// credentialClasses classifies an account's credentials before its old signing key is removed.
+type credentialClasses struct {
+	replaced   []keydir.Issued // signed by the old key; the user also has a credential from the new key
+	unreplaced []keydir.Issued // signed by the old key; the user has no credential from the new key
+	newCount   int             // the number of credentials signed by the new key
 }
 
-// holders sorts unexpired credentials by whether a key rotation would leave their user without one. It ignores revoked and
-// fetched ones.
-func holders(c *contract.Contract, records []keydir.Issued, revoked jwt.RevocationList, r *keydir.Rotation) keyHolders {
-	var h keyHolders
+// classifyCredentials groups unexpired credentials by whether their user still has a credential after the old key is removed. It ignores revoked
+// credentials, and credentials that their users fetch again when needed.
+func classifyCredentials(c *contract.Contract, records []keydir.Issued, revoked jwt.RevocationList, r *keydir.Rotation) credentialClasses {
+	var h credentialClasses
 	var fresh, old []keydir.Issued
 	for _, i := range records {
 		switch {
@@ -34,20 +34,20 @@ func holders(c *contract.Contract, records []keydir.Issued, revoked jwt.Revocati
 			old = append(old, i)
 		}
 	}
-	h.fresh = len(fresh)
+	h.newCount = len(fresh)
 	renewed := minted.HoldersOf(c, fresh)
 	for _, i := range old {
 		if renewed.Replaced(i) {
 			h.replaced = append(h.replaced, i)
 		} else {
-			h.left = append(h.left, i)
+			h.unreplaced = append(h.unreplaced, i)
 		}
 	}
 	return h
 }
 
-// credentialsOf returns an account's unexpired credentials: those on record, those stored with the space and, if connected is set, those in use
-// right now.
+// credentialsOf returns an account's unexpired credentials: the recorded credentials, the .creds files stored with the space and, if connected is
+// set, the credentials of the users who are connected now.
 func credentialsOf(s *space.Space, acc *keydir.Account, connected bool) ([]keydir.Issued, error) {
 	now := s.Env.Now()
 	records, err := s.Dir.Issued(s.Name, now)
@@ -59,7 +59,11 @@ func credentialsOf(s *space.Space, acc *keydir.Account, connected bool) ([]keydi
 		return nil, err
 	}
 	for _, name := range names {
-		i, err := keptCreds(s, name)
+		path, err := s.Dir.Creds(s.Name, name)
+		if err != nil {
+			return nil, err
+		}
+		i, err := credential.Credential(path)
 		if err != nil {
 			return nil, err
 		}
@@ -79,12 +83,4 @@ func credentialsOf(s *space.Space, acc *keydir.Account, connected bool) ([]keydi
 		}
 	}
 	return slices.DeleteFunc(records, func(i keydir.Issued) bool { return i.Account != acc.Public }), nil
-}
-
-func keptCreds(s *space.Space, name string) (keydir.Issued, error) {
-	path, err := s.Dir.Creds(s.Name, name)
-	if err != nil {
-		return keydir.Issued{}, err
-	}
-	return credential.Credential(path)
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// Resident is a space opened by a long-running service. It locks the directory only for edits, rereads the signing key for each credential,
-// and is safe for concurrent use.
+// Resident is a service handle: a space opened by a long-running service. It locks the directory only for edits, rereads the signing key for each
+// credential, and is safe for concurrent use.
 type Resident struct {
 	Name     string
 	Dir      *keydir.Dir
@@ -26,10 +26,11 @@ type Resident struct {
 	env     space.Env
 	req     space.Request
 	record  record.Record
-	version string // of the contract, if the space stores it
+	version string // the contract's version, if the space stores the contract
 }
 
-// Open opens a provisioned space, or returns [ErrAway] if it is away. The request must name its servers.
+// Open opens a provisioned space. The request must name the servers. If the space is being moved or restored, or has moved, the error wraps
+// [record.ErrMigrating].
 func Open(env *space.Env, req space.Request) (r *Resident, err error) {
 	r = &Resident{env: space.ForService(env), req: req}
 	if r.Dir, r.record, err = record.Open(req.Dir, req.Name); err != nil {
@@ -44,7 +45,7 @@ func Open(env *space.Env, req space.Request) (r *Resident, err error) {
 	return r, err
 }
 
-func (r *Resident) within(ctx context.Context) *space.Env {
+func (r *Resident) envWith(ctx context.Context) *space.Env {
 	env := r.env
 	env.Context = ctx
 	return &env
@@ -55,7 +56,7 @@ func (r *Resident) loaded() record.Loaded {
 }
 
 func (r *Resident) dialer(ctx context.Context) *space.Dialer {
-	return space.NewDialer(r.within(ctx), r.loaded(), r.req)
+	return space.NewDialer(r.envWith(ctx), r.loaded(), r.req)
 }
 
 func (r *Resident) input(values map[string]any) compile.Input {
@@ -65,19 +66,20 @@ func (r *Resident) input(values map[string]any) compile.Input {
 	return in
 }
 
-// Holders returns the means to provision and remove the users of a lifecycle.
+// Holders returns the object that provisions and removes the users of a lifecycle.
 func (r *Resident) Holders(lifecycle string) provision.Holders {
 	s := r.loaded()
-	on := s.ForProvision()
-	on.Connect = func(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
+	target := s.ForProvision()
+	target.Connect = func(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
 		return r.dialer(ctx).Connect(ctx, account, profile, in)
 	}
-	return provision.Holders{Space: on, Lifecycle: lifecycle, Mintable: func(in compile.Input) error { return space.Mintable(&r.env, s, lifecycle, in) }}
+	mintable := func(in compile.Input) error { return space.Mintable(&r.env, s, lifecycle, in) }
+	return provision.Holders{Space: target, Lifecycle: lifecycle, Mintable: mintable}
 }
 
 // Revoke revokes users in their accounts, and fails unless every server has the revocation.
 func (r *Resident) Revoke(ctx context.Context, records []keydir.Issued) error {
-	s, err := space.Open(r.within(ctx), space.OnAllServers(r.req), space.ToRevoke)
+	s, err := space.Open(r.envWith(ctx), space.OnAllServers(r.req), space.ToRevoke)
 	if err != nil {
 		return err
 	}
@@ -87,7 +89,7 @@ func (r *Resident) Revoke(ctx context.Context, records []keydir.Issued) error {
 
 // Edit calls change on the space's record with the directory locked, and stores the result.
 func (r *Resident) Edit(ctx context.Context, change func(*keydir.SpaceInfo) error) error {
-	return space.Edit(r.within(ctx), r.Dir.Path(), r.req.Timeout, func(d *keydir.Dir) error {
+	return space.Edit(r.envWith(ctx), r.Dir.Path(), r.req.Timeout, func(d *keydir.Dir) error {
 		info, err := d.Space(r.Name)
 		if err != nil {
 			return err
@@ -106,7 +108,7 @@ func (r *Resident) Outdated() bool {
 	if err != nil || stored.Current == "" || stored.Current == record.VersionOr(r.version, r.record.Contract) {
 		return false
 	}
-	rec, err := record.ReadIn(r.Dir, r.record.Dir, r.Name) // it is written last
+	rec, err := record.ReadIn(r.Dir, r.record.Dir, r.Name) // provisioning writes the record last, so the record decides
 	if err != nil {
 		return false
 	}

@@ -45,7 +45,7 @@ func TestHolders(t *testing.T) {
 		{name: "everybody is revoked", records: list(old, next), revoked: jwt.RevocationList{jwt.All: 4}, fresh: 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			h := holders(&contract.Contract{}, tt.records, tt.revoked, r)
+			h := classifyCredentials(&contract.Contract{}, tt.records, tt.revoked, r)
 			users := func(list []keydir.Issued) string {
 				var out []string
 				for _, i := range list {
@@ -53,7 +53,7 @@ func TestHolders(t *testing.T) {
 				}
 				return strings.Join(out, " ")
 			}
-			if d := cmp.Diff([]any{tt.replaced, tt.left, tt.fresh}, []any{users(h.replaced), users(h.left), h.fresh}); d != "" {
+			if d := cmp.Diff([]any{tt.replaced, tt.left, tt.fresh}, []any{users(h.replaced), users(h.unreplaced), h.newCount}); d != "" {
 				t.Errorf("replaced, left, fresh (-want +got):\n%s", d)
 			}
 		})
