@@ -89,8 +89,8 @@ func (p *AccountPlan) CatchUp(push func() error) (*AccountPlan, error) {
 		return p, nil
 	}
 	if s.Request.PlanOnly {
-		return nil, exit.Refused(fmt.Errorf("the servers do not have the new signing key of space %s yet, so its streams cannot be inspected", s.Name),
-			"run it without --plan, which pushes the key first")
+		return nil, exit.Refused(fmt.Errorf("the servers do not have the new signing key of space %s yet, so its streams cannot be inspected",
+			s.Name), "run it without --plan, which pushes the key first")
 	}
 	if err := push(); err != nil {
 		return nil, err

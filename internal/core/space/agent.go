@@ -10,23 +10,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Agent returns the source of the space's new keys.
+// Agent returns the source of the space's new keys, which generates each key or takes it from an ssh-agent.
 func (s *Space) Agent() (*keydir.Agent, error) {
 	if s.Dir != nil {
 		return keydir.AgentOf(s.Dir)
 	}
-	if s.planned == nil {
-		s.planned = keydir.NewAgent(s.Env.offer)
+	if s.plannedAgent == nil {
+		s.plannedAgent = keydir.NewAgent(s.Env.offer)
 	}
-	_, err := s.planned.Reserve(keydir.ForOperator, keydir.OperatorPurpose)
-	return s.planned, err
+	_, err := s.plannedAgent.Reserve(keydir.ForOperator, keydir.OperatorPurpose)
+	return s.plannedAgent, err
 }
 
-// acceptAgent hands the command's keys to the locked directory.
+// acceptAgent tells the locked directory which ssh-agent keys the user has offered with [UseAgent].
 func (s *Space) acceptAgent() error {
-	news, err := keydir.Accept(s.Dir, s.Env.offer, s.Request.PlanOnly)
-	if news != "" && err == nil {
-		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s; a key that exists stays where it is until it is rotated\n", news)
+	newRule, err := keydir.Accept(s.Dir, s.Env.offer, s.Request.PlanOnly)
+	if newRule != "" && err == nil {
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s; a key that exists stays where it is until it is rotated\n", newRule)
 	}
 	return err
 }
@@ -53,12 +53,12 @@ func (s *Space) reserveAccount(spec keydir.AccountSpec) error {
 	return a.ReserveAccount(spec)
 }
 
-// NeedsRehearsal reports whether a first run must be planned before its directory is made. Making it uses up a key of the agent.
+// NeedsRehearsal reports whether a first run must be planned before its directory is made, which uses up a key of the ssh-agent.
 func NeedsRehearsal(offer keydir.Offer, planOnly bool, server, dir string) bool {
 	return !offer.Empty() && !planOnly && server == "" && record.IsVacant(dir)
 }
 
-// rehearse plans a first provisioning without making the directory, and returns what refuses the plan.
+// rehearse plans a first provisioning without making the directory, and returns the error that the planning would end with.
 func rehearse(env *Env, req Request) error {
 	if !NeedsRehearsal(env.offer, req.PlanOnly, req.Server, req.Dir) || env.batch != nil {
 		return nil

@@ -16,11 +16,11 @@ import (
 // concurrently.
 type Batch struct {
 	env     Env
-	fitness *memo[[3]any, *Fitness] // keyed by contract, topology and whether health was asked for
+	fitness *memo[[3]any, *Fitness] // the doctor's results; keyed by contract, topology and whether the streams' health was checked
 
-	greeted *memo[string, greeting.Info] // by address
+	greeted *memo[string, greeting.Info] // the servers' INFO messages, by address
 
-	editing sync.Mutex // unlike the directory's lock, this one has no timeout
+	editing sync.Mutex // held while a command has the directory open; unlike the directory's lock, this mutex has no timeout
 
 	// If no server runs, the batch starts an embedded one and keeps the directory locked while it runs.
 	broker *embedded.Server
@@ -28,7 +28,7 @@ type Batch struct {
 	unlock func()
 }
 
-// NewBatch begins a batch. The caller ends it with Rest.
+// NewBatch begins a batch. The caller ends it with [Batch.Rest].
 func NewBatch(env *Env) *Batch {
 	b := &Batch{env: *env}
 	b.env.batch, b.env.Applied = b, nil
@@ -44,7 +44,7 @@ func (b *Batch) Forget() {
 
 // Rest stops the embedded broker and unlocks the directory. No command of the batch may be running. The batch stays usable.
 func (b *Batch) Rest() {
-	if !b.holds() {
+	if !b.hasBroker() {
 		return
 	}
 	if err := b.broker.Shutdown(); err != nil {
@@ -54,15 +54,16 @@ func (b *Batch) Rest() {
 	b.broker, b.dir, b.unlock = nil, nil, nil
 }
 
-func (b *Batch) holds() bool { return b != nil && b.broker != nil }
+func (b *Batch) hasBroker() bool { return b != nil && b.broker != nil }
 
-// keep moves the embedded broker that s started, and the directory's lock, from s to the batch.
-func (b *Batch) keep(s *Space) {
+// takeBroker moves the embedded broker that s started, and the directory's lock, from s to the batch.
+func (b *Batch) takeBroker(s *Space) {
 	if b != nil {
 		b.broker, b.dir, b.unlock, s.ReleaseLock = s.Servers.Broker, s.Dir, s.ReleaseLock, nil
 	}
 }
 
+// ForSpace returns the Env for the commands on one space. That Env has its own caches of signing keys and invariant checks.
 func (b *Batch) ForSpace() *Env {
 	env := b.env
 	env.judge, env.keys = &credential.Judge{}, map[string]signingKey{}
@@ -83,7 +84,7 @@ func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) err
 	return do(s)
 }
 
-// Holders opens a space without keeping the lock. Only [ProvisionHolder] may be called on it. The caller closes it.
+// Holders opens a space without keeping the directory's lock. Only [ProvisionHolder] may be called on the space. The caller closes it.
 func (b *Batch) Holders(req Request) (*Space, error) {
 	b.editing.Lock()
 	defer b.editing.Unlock()
@@ -98,13 +99,14 @@ func (b *Batch) Holders(req Request) (*Space, error) {
 		}
 	}
 	s.session.ShareConnections()
-	if s.unlocked = true; s.ReleaseLock != nil {
+	s.unlocked = true
+	if s.ReleaseLock != nil {
 		s.ReleaseLock()
 	}
 	return s, nil
 }
 
-// Load is [Choice.Load] with a cache shared by all spaces of a contract.
-func (b *Batch) Load(f record.Choice, rec record.Record) (*contract.Contract, *contract.Topology, error) {
-	return b.env.load(f, rec)
+// Load calls [record.Choice.Load] through a cache that all spaces of the batch share.
+func (b *Batch) Load(choice record.Choice, rec record.Record) (*contract.Contract, *contract.Topology, error) {
+	return b.env.load(choice, rec)
 }

@@ -14,17 +14,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Cache keeps parsed contracts and compiled templates for a process that runs for long. It is safe for concurrent use. The zero value is
-// ready.
+// Cache keeps parsed contracts and compiled templates for a long-running process. It is safe for concurrent use. The zero value is ready.
 type Cache struct {
 	judge   credential.Judge
 	current atomic.Pointer[cache]
 }
 
-// Past these numbers a Cache starts again, so that earlier policies do not stay in memory.
+// A Cache that exceeds these numbers is emptied, so that earlier policies do not stay in memory.
 const (
-	mostContracts = 64
-	mostTemplates = 4096
+	maxContracts = 64
+	maxTemplates = 4096
 )
 
 // Env returns a copy of env that uses the cache.
@@ -32,52 +31,52 @@ func (c *Cache) Env(env *Env) *Env {
 	own := *env
 	own.judge = &c.judge
 	own.cache = c.current.Load()
-	if own.cache == nil || own.cache.contracts.size.Load() > mostContracts || own.cache.templates.size.Load() > mostTemplates {
+	if own.cache == nil || own.cache.contracts.size.Load() > maxContracts || own.cache.templates.size.Load() > maxTemplates {
 		own.cache = &cache{}
 		c.current.Store(own.cache)
 	}
 	return &own
 }
 
-// cache is the content of a [Cache] or a [Batch]. Each key contains all that its value was made from.
+// cache is the content of a [Cache] or a [Batch]. Each key contains every input that its value was computed from.
 type cache struct {
-	contracts memo[[4]string, loaded]
+	contracts memo[[4]string, loadedContract]
 	templates memo[templateKey, *compile.Template]
 }
 
-type loaded struct {
+type loadedContract struct {
 	contract *contract.Contract
 	topology *contract.Topology
 }
 
-// errChanged keeps a contract out of the cache whose files changed while they were read.
+// errChanged keeps a contract out of the cache if its files changed while they were read.
 var errChanged = errors.New("the contract has changed")
 
-// load is [Choice.Load] through the cache, if there is one.
-func (e *Env) load(f record.Choice, rec record.Record) (*contract.Contract, *contract.Topology, error) {
+// load calls [record.Choice.Load], through the cache if the Env has a cache.
+func (e *Env) load(choice record.Choice, rec record.Record) (*contract.Contract, *contract.Topology, error) {
 	if e.cache == nil {
-		return f.Load(rec)
+		return choice.Load(rec)
 	}
-	digest := record.Digest(f, rec)
-	l, err := e.cache.contracts.get([4]string{fmt.Sprint(f), rec.Name, rec.Topology, digest}, func() (l loaded, err error) {
-		l.contract, l.topology, err = f.Load(rec)
-		if err == nil && record.Digest(f, rec) != digest {
+	digest := record.Digest(choice, rec)
+	l, err := e.cache.contracts.get([4]string{fmt.Sprint(choice), rec.Name, rec.Topology, digest}, func() (l loadedContract, err error) {
+		l.contract, l.topology, err = choice.Load(rec)
+		if err == nil && record.Digest(choice, rec) != digest {
 			err = errChanged
 		}
 		return l, err
 	})
 	if err != nil { // the cached error may name another space
-		return f.Load(rec)
+		return choice.Load(rec)
 	}
 	return l.contract, l.topology, nil
 }
 
 type templateKey struct {
 	profile *contract.Profile
-	rest    string
+	inputs  string // the topology, the account and the fixed parameters
 }
 
-// Template compiles the template of a profile's scoped key, through the cache if there is one.
+// Template compiles the template of a profile's scoped key, through the cache if the Env has a cache.
 func Template(e *Env, s record.Loaded, p *contract.Profile, k keydir.ScopedKey) (*compile.Template, error) {
 	fixed := jwtplan.Fixed(k, s.Name, nil)
 	build := func() (*compile.Template, error) {
@@ -106,10 +105,10 @@ func (m *memo[K, V]) get(key K, compute func() (V, error)) (V, error) {
 	return result.(func() (V, error))()
 }
 
-// LoadProvisioned is [Choice.Load] for a command that signs. Unless f names a contract, it takes the one that the space was last provisioned
-// with, and returns its version. The file may be that of an old checkout, or half edited.
-func LoadProvisioned(e *Env, f record.Choice, rec record.Record) (_ *contract.Contract, _ *contract.Topology, version string, err error) {
-	if f.Contract == "" {
+// LoadProvisioned loads the contract for a command that signs. Unless choice names a contract, it loads the stored version that the space was last
+// provisioned with, and returns that version too. The contract's own file may be from an old checkout, or half edited.
+func LoadProvisioned(e *Env, choice record.Choice, rec record.Record) (_ *contract.Contract, _ *contract.Topology, version string, err error) {
+	if choice.Contract == "" {
 		if version, err = record.StoredVersion(rec); err != nil {
 			return nil, nil, "", err
 		}
@@ -117,6 +116,6 @@ func LoadProvisioned(e *Env, f record.Choice, rec record.Record) (_ *contract.Co
 	if version != "" {
 		rec = record.AtVersion(rec, version)
 	}
-	c, t, err := e.load(f, rec)
+	c, t, err := e.load(choice, rec)
 	return c, t, version, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
+// CapacitiesOf returns the unreserved storage and the JetStream limits of each server in a snapshot.
 func CapacitiesOf(snapshot *doctor.Snapshot) (all []provision.Capacity) {
 	for _, a := range snapshot.Varz.Answers {
 		if a.Data == nil || a.Data.JetStream == nil {
@@ -27,7 +28,7 @@ func CapacitiesOf(snapshot *doctor.Snapshot) (all []provision.Capacity) {
 	return all
 }
 
-// Capacities returns those of the servers that the doctor has asked for this change, or nil. The figures of a batch are out of date.
+// Capacities returns the capacities that the doctor has read for this change, or nil. It is nil in a batch, whose figures are out of date.
 func (v *Servers) Capacities() []provision.Capacity {
 	if v.Fitness == nil || v.Fitness.survey == nil || v.Env.batch != nil {
 		return nil
@@ -35,7 +36,7 @@ func (v *Servers) Capacities() []provision.Capacity {
 	return v.Fitness.survey.capacities
 }
 
-// capacityOf returns nil if the broker does not tell.
+// capacityOf returns the unreserved storage of the embedded broker, or nil if the broker does not report it.
 func capacityOf(broker *embedded.Server) []provision.Capacity {
 	disk, memory, err := broker.Rooms()
 	if err != nil {
@@ -47,7 +48,7 @@ func capacityOf(broker *embedded.Server) []provision.Capacity {
 // StorageSetting names the server's setting for each limit on storage.
 var StorageSetting = map[string]string{contract.LimitDisk: "max_file_store", contract.LimitMemory: "max_memory_store"}
 
-// StandaloneRooms returns the server's storage, by limit. It returns nil for a cluster.
+// StandaloneRooms returns the size and the reserved part of a single server's storage, keyed like [StorageSetting]. It is nil for a cluster.
 func StandaloneRooms(s *Space) (rooms map[string]embedded.Room, err error) {
 	if s.Servers.Broker != nil {
 		disk, memory, err := s.Servers.Broker.Rooms()
@@ -71,12 +72,13 @@ func StandaloneRooms(s *Space) (rooms map[string]embedded.Room, err error) {
 	return rooms, err
 }
 
+// RoomsOf returns the size and the reserved part of a server's disk and memory storage, keyed like [StorageSetting].
 func RoomsOf(js *doctor.JetStream) map[string]embedded.Room {
 	return map[string]embedded.Room{contract.LimitDisk: {Max: js.MaxStore, Reserved: int64(js.ReservedStore)},
 		contract.LimitMemory: {Max: js.MaxMemory, Reserved: int64(js.ReservedMemory)}}
 }
 
-// SumOfLimits adds up one limit of the accounts, and counts those that have it.
+// SumOfLimits adds up one JetStream limit over the accounts, and counts the accounts that set the limit.
 func SumOfLimits(all []*jwt.AccountClaims, key string) (sum, accounts int64) {
 	for _, claims := range all {
 		if limit := *jwtplan.LimitIn(claims, key); limit >= 0 && claims.Limits.IsJSEnabled() {
@@ -86,9 +88,10 @@ func SumOfLimits(all []*jwt.AccountClaims, key string) (sum, accounts int64) {
 	return sum, accounts
 }
 
-func Room(most int64, used, reserved uint64) int64 {
-	if most < 0 {
+// Room returns how many bytes of a limit are neither used nor reserved. A negative limit means no limit.
+func Room(limit int64, used, reserved uint64) int64 {
+	if limit < 0 {
 		return math.MaxInt64
 	}
-	return most - int64(min(max(used, reserved), math.MaxInt64))
+	return limit - int64(min(max(used, reserved), math.MaxInt64))
 }

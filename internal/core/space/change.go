@@ -18,15 +18,15 @@ type Change struct {
 	Reached func() []string
 	// Missed returns why a server may lack the applied change. It may be nil.
 	Missed func() error
-	// Lagging returns why an issuer or a consumer does not follow what is in force. It may be nil.
+	// Lagging returns why an issuer or a consumer does not follow the provisioned contract yet. It may be nil.
 	Lagging func() error
-	// Assessed has what the steps do to access and to messages. Only provision space sets it.
+	// Assessed lists the effects of the plan on users' access and on messages. Only the command "provision space" sets it.
 	Assessed *apply.Plan
 	Verdict  apply.Verdict // set by Drive
 }
 
-// Drive takes the change through [rollout.Drive]. show is called if it is only planned or is refused. If the change repairs what differs
-// from a contract, that refuses a plan.
+// Drive lets [rollout.Drive] decide on the change and apply it. It calls show if the change is only planned or is refused. With repairs, a step that
+// restores what the contract declares counts as drift, and --plan then fails.
 func (c *Change) Drive(flags apply.Flags, repairs bool, show func() error) (err error) {
 	c.Assessed = cmp.Or(c.Assessed, apply.NewPlan(c.Plan.Space, ""))
 	c.Assessed.NameHarms()
@@ -56,7 +56,7 @@ func (c *Change) Drive(flags apply.Flags, repairs bool, show func() error) (err 
 	return err
 }
 
-// refusal words a verdict in the terms of the steps, if it is about those.
+// refusal returns the error for a verdict that refused steps or drift have caused, and nil for any other verdict.
 func (c *Change) refusal(v apply.Verdict) error {
 	switch v.Reason {
 	case apply.Impossible:
@@ -68,6 +68,7 @@ func (c *Change) refusal(v apply.Verdict) error {
 	return nil
 }
 
+// NewPlan returns a plan with the given actions.
 func NewPlan(space string, actions ...provision.Action) *provision.Plan {
 	for i := range actions {
 		actions[i].Diff = append([]string{}, actions[i].Diff...) // never nil, so the JSON has an array
@@ -75,12 +76,12 @@ func NewPlan(space string, actions ...provision.Action) *provision.Plan {
 	return &provision.Plan{Schema: provision.PlanSchema, Space: space, Actions: actions}
 }
 
-// NewChange returns a Change that is logged.
+// NewChange is like [Space.BareChange], but the Change also writes an entry to the space's log.
 func (s *Space) NewChange(plan *provision.Plan, apply func() error) *Change {
 	return s.BareChange(plan, func() error { return Logged(s, plan, apply) })
 }
 
-// BareChange returns a Change that also records the named servers after it is applied.
+// BareChange returns a Change that calls apply, and then records the servers that the user has named. It writes no log entry.
 func (s *Space) BareChange(plan *provision.Plan, apply func() error) *Change {
 	return &Change{Plan: plan, Reached: s.Servers.Reached, Apply: func() error {
 		if err := apply(); err != nil || s.unlocked {
@@ -90,7 +91,7 @@ func (s *Space) BareChange(plan *provision.Plan, apply func() error) *Change {
 	}}
 }
 
-// AccountChange is newChange for a command that goes on although a server may miss the change, and says so at its end.
+// AccountChange is like [Space.NewChange], for a command that continues if a server misses the change, and reports that server at the end.
 func (s *Space) AccountChange(plan *provision.Plan, apply func() error) *Change {
 	change := s.NewChange(plan, apply)
 	change.Missed = s.MissedServers

@@ -27,7 +27,7 @@ func LoginsOf(c *contract.Contract, t *contract.Topology, account string) Logins
 	return l
 }
 
-// with returns l and the kinds of login that a profile needs.
+// with returns l plus the kinds of login that a profile needs.
 func (l Logins) with(p *contract.Profile) Logins {
 	return Logins{l.MQTT || p.Bearer(), l.Leaf || p.Leaf()}
 }
@@ -60,7 +60,7 @@ func (h *Hosted) NoteListeners(env *Env, o keydir.ServerOptions) {
 	}
 }
 
-// LackedListeners describes the listeners that a contract needs beyond those that are open.
+// LackedListeners returns a message for each listener that a contract needs and that is not open. The booleans say which listeners are open.
 func LackedListeners(c *contract.Contract, space string, webSocket, mqtt, leaf bool) (lacks []string) {
 	for _, p := range sorted.Values(c.Profiles) {
 		note := func(needed, open bool, kind, flag string) {

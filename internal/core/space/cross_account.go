@@ -25,7 +25,7 @@ func (b *SpecBuilder) addExportImports(account string, all []jwtplan.Passage, cl
 	return nil
 }
 
-// renewImports gives an account's imports from the space's other accounts new activation tokens, if the edit rotates a signing key.
+// renewImports replaces the activation tokens of an account's imports from the space's other accounts, if the edit rotates a signing key.
 func (b *SpecBuilder) renewImports(account string, claims *jwt.AccountClaims) error {
 	if len(b.edit.Rotations) == 0 {
 		return nil

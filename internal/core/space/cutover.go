@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
-// cutAt checks a change of contract, and returns the time of the space's cutover in Unix seconds, or 0.
+// cutAt checks a change of contract, and returns the time in Unix seconds of the space's cutover (its switch to another contract), or 0.
 func (s wantedSpace) cutAt(old record.Record) (int64, error) {
 	from, cut := s.Request.CutFrom, s.Contract.Cutover
 	switch {
@@ -95,9 +95,9 @@ func oldDurables(s *Space, cut *contract.Cutover) ([]provision.Action, error) {
 	return actions, nil
 }
 
-// Enforced is the JWT that each server applies to an account.
+// Enforced lists the JWT that each server enforces for one account.
 type Enforced struct {
-	Names    map[string]string // of the servers that have answered, by id
+	Names    map[string]string // names of the servers that have answered, by id
 	JWTs     map[string]string // by server id
 	Expected int               // how many servers are known
 	Silent   []string          // names or URLs of the servers that have not answered
@@ -114,14 +114,14 @@ func ReadEnforced(s *Space, account string) (*Enforced, error) {
 	if err := target.InTurn(v.connectDoctor, v.LinkAll); err != nil {
 		return nil, err
 	}
-	roll := v.Set.Roll()
-	e := &Enforced{Names: v.Set.Names(), JWTs: map[string]string{}, Missed: roll.Call().Err(), Unasked: sorted.Keys(roll.Failed)}
+	expected := v.Set.Roll()
+	e := &Enforced{Names: v.Set.Names(), JWTs: map[string]string{}, Missed: expected.Call().Err(), Unasked: sorted.Keys(expected.Failed)}
 	for _, l := range v.Set.Links() {
-		held, err := l.Enforced(s.Env.Context, account)
+		serverJWTs, err := l.Enforced(s.Env.Context, account)
 		if err != nil {
 			return nil, connect.Explained("server "+connect.Redacted(l.URL), err)
 		}
-		maps.Copy(e.JWTs, held)
+		maps.Copy(e.JWTs, serverJWTs)
 		e.Silent = sorted.Set(e.Silent, slice.Map(l.Census.Absent(), func(a census.Absentee) string { return a.Name }))
 	}
 	e.Expected = len(e.Names) + len(e.Silent)

@@ -36,13 +36,13 @@ type Dialer struct {
 	url       string
 	opts      []nats.Option
 	Timeout   time.Duration
-	renews    *renewal          // of a command that has opened a space, and may have the directory's lock; else nil
-	fitIDs    []string          // servers that passed the doctor; nil if the doctor did not run
+	renews    *renewal          // set if the command has opened a space, and so may have the directory's lock
+	fitIDs    []string          // ids of the servers that passed the doctor; nil if the doctor did not run
 	connected map[string]string // names of the servers connected to so far, by id
-	clustered bool              // one of those servers is in a cluster
+	clustered bool              // one of the connected servers is in a cluster
 }
 
-// NewDialer returns a dialer for the servers that req names. For a connection to the system account alone, s needs only its directory.
+// NewDialer returns a dialer for the servers that req names. To connect only to the system account, it is enough that s.Dir is set.
 func NewDialer(env *Env, s record.Loaded, req Request) *Dialer {
 	return &Dialer{Env: env, Dir: s.Dir, contract: s.Contract, topology: s.Topology, space: s.Name, url: req.Server, opts: req.Options,
 		Timeout: req.Timeout}
@@ -77,11 +77,11 @@ func (d *Dialer) Connect(ctx context.Context, account, profile string, in compil
 	return d.login(ctx, cred)
 }
 
-// observer is the profile of [dialer.observe]. Its key exists only in memory.
+// observer is the profile of the user that [Dialer.observe] mints. The user's key exists only in memory.
 var observer = contract.Profile{Name: "cotalctl-plan", Trust: contract.TrustSinglePurpose,
 	Lifetime: contract.Lifetime{Class: contract.LifetimeOneShot, Default: time.Minute}}
 
-// observe implements [provision.Space.Observe].
+// observe implements [provision.Space.Observe]: it connects as a one-minute user who may send only the given JetStream API requests.
 func (d *Dialer) observe(ctx context.Context, account string, requests ...string) (*provision.Conn, error) {
 	key, err := d.Env.signingKey(d.Dir, d.space, keydir.AccountID(d.topology.Accounts, account))
 	if err != nil {
@@ -113,7 +113,8 @@ func (d *Dialer) login(ctx context.Context, cred *mint.Credential) (*provision.C
 	if err != nil {
 		return nil, d.Unreachable(err, cred.ConnectBytes(ClientName))
 	}
-	if err := errors.Join(d.checkExamined(conn.NATS()), connect.CheckVersion(conn.NATS().ConnectedServerVersion(), d.contract.Broker.Floor)); err != nil {
+	nc := conn.NATS()
+	if err := errors.Join(d.checkExamined(nc), connect.CheckVersion(nc.ConnectedServerVersion(), d.contract.Broker.Floor)); err != nil {
 		conn.Close()
 		return nil, err
 	}
@@ -129,7 +130,7 @@ func (d *Dialer) system(role string) (*nats.Conn, error) {
 	return d.SystemCreds(path)
 }
 
-// pusher connects with a credential that may push account JWTs: the named file, or else the directory's.
+// pusher connects with a credential that may push account JWTs: the named file, or else the directory's credential.
 func (d *Dialer) pusher(file string) (*nats.Conn, error) {
 	if file != "" {
 		return d.systemFile(file)
@@ -137,7 +138,7 @@ func (d *Dialer) pusher(file string) (*nats.Conn, error) {
 	return d.system(contract.RolePushClaims)
 }
 
-// listener connects with the rescue credential, which may hear pushes unless an earlier release minted it.
+// listener connects with the rescue credential, which may subscribe to the pushes of account JWTs unless an earlier release minted it.
 func (d *Dialer) listener() (*nats.Conn, error) {
 	for _, file := range d.Dir.Rescuers() {
 		if parsed, err := mint.ReadCreds(file.Data); err == nil && parsed.Claims.Sub.Allow.Contains(keydir.PushSubjects()[0]) {
@@ -148,14 +149,14 @@ func (d *Dialer) listener() (*nats.Conn, error) {
 }
 
 func (d *Dialer) systemText(file files.File) (*nats.Conn, error) {
-	opts, line, err := connect.UnexpiredText(file.Path, file.Data, d.Env.Now())
+	opts, connectBytes, err := connect.UnexpiredText(file.Path, file.Data, d.Env.Now())
 	if err != nil {
 		return nil, err
 	}
-	return d.Dial(line, opts...)
+	return d.Dial(connectBytes, opts...)
 }
 
-// preferAnswering makes all connections go to the server that greets first, so that a frozen one does not hold them up.
+// preferAnswering makes all connections go to the server that sends its INFO first, so that a frozen server does not delay them.
 func (d *Dialer) preferAnswering() {
 	if urls := strings.Split(d.url, ","); len(urls) > 1 {
 		ctx, cancel := context.WithTimeout(d.Env.Context, d.Timeout/2)
@@ -165,18 +166,18 @@ func (d *Dialer) preferAnswering() {
 }
 
 func (d *Dialer) systemFile(path string) (*nats.Conn, error) {
-	opts, line, err := connect.Unexpired(path, d.Env.Now())
+	opts, connectBytes, err := connect.Unexpired(path, d.Env.Now())
 	if err != nil {
 		return nil, err
 	}
-	return d.Dial(line, opts...)
+	return d.Dial(connectBytes, opts...)
 }
 
-// Dial connects with opts. line is the size of the CONNECT line in bytes, for the error message.
-func (d *Dialer) Dial(line int, opts ...nats.Option) (*nats.Conn, error) {
+// Dial connects with opts. connectBytes is the size of the CONNECT line, for the error message.
+func (d *Dialer) Dial(connectBytes int, opts ...nats.Option) (*nats.Conn, error) {
 	nc, err := connect.To(d.Env.Context, d.url, append(opts, d.Options()...)...)
 	if err != nil {
-		return nil, d.Unreachable(err, line+len(ClientName))
+		return nil, d.Unreachable(err, connectBytes+len(ClientName))
 	}
 	if err := d.checkExamined(nc); err != nil {
 		nc.Close()
@@ -197,26 +198,27 @@ func (d *Dialer) checkExamined(nc *nats.Conn) error {
 	if d.fitIDs == nil || slices.Contains(d.fitIDs, id) {
 		return nil
 	}
-	return exit.Failed(fmt.Errorf("server %s (%s) is not among those that the doctor checked",
-		nc.ConnectedServerName(), id),
+	return exit.Failed(fmt.Errorf("server %s (%s) is not among those that the doctor checked", nc.ConnectedServerName(), id),
 		"run it again; all URLs in --server must belong to one broker")
 }
 
 // ClientName is the connection name that servers see.
 const ClientName = "cotalctl"
 
-// Options keep the order of the URLs, because the later ones may be leaf nodes.
+// Options returns the options of every connection. The URLs are tried in their given order, because the later URLs may be leaf nodes.
 func (d *Dialer) Options() []nats.Option {
-	return append([]nats.Option{nats.Timeout(d.Timeout), nats.NoReconnect(), nats.DontRandomize(), nats.Name(ClientName), connect.Quiet()}, d.opts...)
+	return append([]nats.Option{nats.Timeout(d.Timeout), nats.NoReconnect(), nats.DontRandomize(), nats.Name(ClientName),
+		connect.Quiet()}, d.opts...)
 }
 
-func (d *Dialer) Unreachable(err error, line int) error {
+// Unreachable explains why a connection has failed. connectBytes is the size of the CONNECT line.
+func (d *Dialer) Unreachable(err error, connectBytes int) error {
 	margin := 0
-	if d.contract != nil { // a renewal has none
+	if d.contract != nil { // the dialer that renews system credentials has no contract
 		margin = d.contract.Broker.Margin
 	}
-	return connect.NotConnected("server "+connect.Redacted(d.url), err, line, margin)
+	return connect.NotConnected("server "+connect.Redacted(d.url), err, connectBytes, margin)
 }
 
-// SelfRenewing ends the name of a connection whose process mints its own credential. A key rotation does not wait for those.
+// SelfRenewing is the suffix of a connection's name if its process mints its own credential. A key rotation does not wait for such clients.
 const SelfRenewing = " (self-renewing)"

@@ -6,5 +6,5 @@
 // function that applies the plan. Packages revoke, rotate, minting, transfer and apply/spacedir have the other commands.
 //
 // The package must not decide what a condition of the deployment means for a command; package condition does that. It must not sign or
-// push an account except through package accounts. It prints only notes and warnings, to [Env].Notes.
+// push an account except through package accounts. It prints only notes and warnings, to [Env.Notes].
 package space

@@ -30,8 +30,8 @@ import (
 // FitRequest makes a command run the doctor before it writes anything.
 type FitRequest struct {
 	Command    string         // the command's name in the log
-	Servers    int            // servers that must answer; 0: their answers must show that none is missing
-	Cluster    map[string]int // servers of further clusters, by name
+	Servers    int            // how many servers must answer; 0 means that their answers must show that no server is missing
+	Cluster    map[string]int // how many servers each further cluster has, by cluster name
 	SkipDoctor string         // the user's reason for skipping the doctor
 	Wait       time.Duration  // timeout of the doctor; 0 means its default
 }
@@ -46,24 +46,21 @@ type Fitness struct {
 	servers []doctor.ReportServer // the servers that passed; empty if the doctor was skipped
 }
 
-// GateChecks must all pass: they verify that every server answered and meets the contract's needs. The doctor's other findings are only
-// warnings.
+// GateChecks must all pass before a write: every server answers and meets the contract's needs. Other failed checks are only warnings.
 var GateChecks = []string{"D001", "D002", "D003", "D004", payloadCheck, "D006", syncCheck}
 
 // storeChecks must not fail before a new user is minted. They look only at the space's own accounts.
 var storeChecks = []string{"D032", "D060"}
 
-// Fit runs the doctor, once per batch, and fails unless every server passes the required checks. It writes nothing. stores has the
-// keys of the accounts whose streams must be healthy too, by name, and may be nil.
-func (d *Dialer) Fit(r FitRequest, stores map[string]string) (*Fitness, error) {
-	b := d.Env.batch
-	ask := func() (*Fitness, error) { return d.AskDoctor(r, stores) }
-	if b != nil {
-		ask = func() (*Fitness, error) {
-			return b.fitness.get([3]any{d.contract, d.topology, stores != nil}, func() (*Fitness, error) { return d.AskDoctor(r, stores) })
-		}
+// Fit runs the doctor, once per batch, and fails unless every server passes the required checks. It writes nothing. accountKeys maps the names of
+// the accounts whose streams must be healthy too to their public keys, and may be nil.
+func (d *Dialer) Fit(r FitRequest, accountKeys map[string]string) (*Fitness, error) {
+	var results *memo[[3]any, *Fitness] // outside a batch it stays nil, and caches nothing
+	if b := d.Env.batch; b != nil {
+		results = b.fitness
 	}
-	found, err := ask()
+	ask := func() (*Fitness, error) { return d.AskDoctor(r, accountKeys) }
+	found, err := results.get([3]any{d.contract, d.topology, accountKeys != nil}, ask)
 	if err != nil {
 		return nil, err
 	}
@@ -73,26 +70,27 @@ func (d *Dialer) Fit(r FitRequest, stores map[string]string) (*Fitness, error) {
 		return &f, nil
 	}
 	d.fitIDs = serverIDs(f.servers)
-	return &f, f.refuseUnhealthy(stores)
+	return &f, f.refuseUnhealthy(accountKeys)
 }
 
-// refuseUnhealthy fails if a server reports a fault of the accounts' streams, or one of those has no leader.
-func (f *Fitness) refuseUnhealthy(stores map[string]string) error {
-	if stores == nil {
+// refuseUnhealthy fails if a server reports a fault in the accounts' streams, or if such a stream has no leader.
+func (f *Fitness) refuseUnhealthy(accountKeys map[string]string) error {
+	if accountKeys == nil {
 		return nil
 	}
-	report := doctor.Report{Checks: f.survey.faults(stores)}
+	report := doctor.Report{Checks: f.survey.faults(accountKeys)}
 	if len(report.Checks) == 0 {
 		return nil
 	}
-	if err := f.dialer.Env.quote(report, ""); err != nil {
+	if err := f.dialer.Env.printChecks(report, ""); err != nil {
 		return err
 	}
 	return exit.Refused(fmt.Errorf("the stores of space %s are not healthy, and nothing was written", f.dialer.space),
 		"fix that, or skip the checks with --skip-doctor REASON, which is logged; a renewal with --key is not stopped")
 }
 
-func (d *Dialer) AskDoctor(r FitRequest, stores map[string]string) (*Fitness, error) {
+// AskDoctor is like [Dialer.Fit], but it ignores the batch's cache, and only collects the streams' health without judging it.
+func (d *Dialer) AskDoctor(r FitRequest, accountKeys map[string]string) (*Fitness, error) {
 	f := &Fitness{dialer: d, entry: keydir.LogEntry{Command: r.Command, Server: LoggedURLs(d.url)}}
 	if r.SkipDoctor != "" {
 		f.entry.Event, f.entry.Reason, f.entry.Skipped = keydir.LogSkipDoctor, strings.TrimSpace(r.SkipDoctor), gateChecksOf(d.contract)
@@ -104,11 +102,11 @@ func (d *Dialer) AskDoctor(r FitRequest, stores map[string]string) (*Fitness, er
 		return nil, err
 	}
 	var health *doctor.HealthOptions
-	if stores != nil {
+	if accountKeys != nil {
 		RenewDoctor(d.Env, Request{Dir: d.Dir.Path(), Server: d.url, Options: d.opts, Timeout: d.Timeout}, d.contract)
 		health = &doctor.HealthOptions{}
 		if d.Env.batch == nil { // a batch asks once, for all its spaces
-			health.Accounts = sorted.Values(stores)
+			health.Accounts = sorted.Values(accountKeys)
 		}
 	}
 	nc, err := d.Doctor("; or skip the checks with --skip-doctor REASON")
@@ -123,7 +121,7 @@ func (d *Dialer) AskDoctor(r FitRequest, stores map[string]string) (*Fitness, er
 		return nil, err
 	}
 	report := f.survey.Judge(f.floors)
-	f.passed(report)
+	f.notePassed(report)
 	if err := clocksAgree(report); err != nil {
 		return nil, err
 	}
@@ -131,7 +129,7 @@ func (d *Dialer) AskDoctor(r FitRequest, stores map[string]string) (*Fitness, er
 		return nil, err
 	}
 	f.servers, d.fitIDs = report.Servers, serverIDs(report.Servers)
-	if d.renews == nil { // a mint; the other commands check it after their push
+	if d.renews == nil { // the command is a mint; the other commands check resolver_pinned_accounts after their push
 		return f, d.checkPinned(nc)
 	}
 	return f, nil
@@ -141,19 +139,21 @@ func (d *Dialer) AskDoctor(r FitRequest, stores map[string]string) (*Fitness, er
 // broker that was already running is checked, because its configuration may be old or edited.
 func (s *Space) CheckFitness() (err error) {
 	r := s.Request.Fit
+	isEmbedded := s.Servers.Broker != nil
 	switch {
 	case r == nil:
 		return nil
-	case s.Servers.Broker != nil && (r.Servers > 1 || len(r.Cluster) > 0):
+	case isEmbedded && (r.Servers > 1 || len(r.Cluster) > 0):
 		return exit.Usage(fmt.Errorf("--servers and --cluster need running servers, but no server runs on %s", show.Path(s.Request.Dir)),
 			"name a server with --server URL")
-	case s.Servers.Broker != nil && s.Info.Replicas > 1 && s.Servers.kind != condition.Apply: // the broker would reject the first stream, or duplicate the cluster's space
+	case isEmbedded && s.Info.Replicas > 1 && s.Servers.kind != condition.Apply: // it would reject a stream, or duplicate the cluster's space
 		return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s and the embedded broker is a single server",
-			s.Name, s.Info.Replicas, show.Path(s.Request.Dir)), "name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
-	case s.Servers.Broker != nil:
+			s.Name, s.Info.Replicas, show.Path(s.Request.Dir)),
+			"name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
+	case isEmbedded:
 		return nil
 	case s.Request.Server == "" && r.SkipDoctor == "" && record.RequireRole(s.Contract, contract.RoleDoctor) != nil:
-		return nil // the directory's own broker, and the contract has no doctor role
+		return nil // the broker runs on the directory, and the contract has no credential to check it with
 	}
 	s.Servers.Fitness, err = s.Servers.Fit(*r, nil)
 	return err
@@ -169,11 +169,11 @@ func (s *Space) LogFitness(plan *provision.Plan) error {
 	return err
 }
 
-// survey is what the servers have answered.
+// survey holds the servers' answers to the doctor.
 type survey struct {
-	// The snapshot stays in functions, so that packages that import this one do not compile its generic types.
-	Judge  func(doctor.Floors) *doctor.Report           // checks the answers against minimum requirements, without their health
-	faults func(keys map[string]string) []doctor.Result // the failed storeChecks of the accounts, which are given by name
+	// Only closures refer to the snapshot, so that the importers of this package need not compile the snapshot's generic types.
+	Judge  func(doctor.Floors) *doctor.Report           // checks the servers' settings against the minimums; ignores health
+	faults func(keys map[string]string) []doctor.Result // the failed storeChecks of some accounts; keys has their public keys by name
 
 	capacities []provision.Capacity
 }
@@ -197,7 +197,7 @@ func newSurvey(snapshot *doctor.Snapshot, expect doctor.Expect) *survey {
 	return s
 }
 
-// Consult queries the servers. It waits while they cannot be counted because the cluster is settling.
+// Consult collects the servers' answers for the doctor. It waits while the cluster is forming and its servers cannot be counted yet.
 func Consult(env *Env, nc *nats.Conn, o doctor.Options) (*survey, error) {
 	o.Timeout, o.Now = cmp.Or(o.Timeout, doctor.DefaultTimeout), env.Now
 	expect := doctor.Expect{Servers: o.Servers, Clusters: o.Clusters}
@@ -237,7 +237,7 @@ func (d *Dialer) Doctor(otherwise string) (*nats.Conn, error) {
 	return d.SystemCreds(path)
 }
 
-// refuseUnfit prints the checks that did not pass, and returns an error if any of them is in gateChecks.
+// refuseUnfit prints the checks that did not pass, and returns an error if any of them is in [GateChecks].
 func (e *Env) refuseUnfit(report *doctor.Report) error {
 	gate, rest := *report, *report
 	gate.Checks, rest.Checks = []doctor.Result{}, []doctor.Result{}
@@ -254,7 +254,7 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 		return exit.Failed(errors.New("cannot tell whether the servers meet the requirements: no check counted them"), "")
 	}
 	gate.Checks = slices.DeleteFunc(gate.Checks, func(c doctor.Result) bool { return c.Status == doctor.Pass })
-	if err := errors.Join(e.quote(gate, ""), e.quote(rest, "warning: these checks failed too, but do not stop the command")); err != nil {
+	if err := errors.Join(e.printChecks(gate, ""), e.printChecks(rest, "warning: these checks failed too, but do not stop the command")); err != nil {
 		return err
 	}
 	const hint = "cotalctl doctor shows the same results; fix them, or skip the checks with --skip-doctor REASON, which is logged"
@@ -268,8 +268,8 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 		gate.Count(doctor.Skip), all), hint)
 }
 
-// quote prints a report's checks under a title, if there are any.
-func (e *Env) quote(r doctor.Report, title string) error {
+// printChecks prints a report's checks under a title, if the report has any checks.
+func (e *Env) printChecks(r doctor.Report, title string) error {
 	if len(r.Checks) == 0 {
 		return nil
 	}
@@ -292,8 +292,8 @@ const (
 	maxLoggedURLs     = 1024
 )
 
-// passed fills the log entry from a report.
-func (f *Fitness) passed(report *doctor.Report) {
+// notePassed fills the log entry from a report.
+func (f *Fitness) notePassed(report *doctor.Report) {
 	f.entry.Event, f.entry.Servers = keydir.LogDoctorPassed, len(report.Servers)
 	f.entry.Floors = &keydir.LogFloors{Version: f.floors.Version, ControlLine: f.floors.ControlLine, Payload: f.floors.Payload}
 	f.entry.Versions = nil
@@ -305,14 +305,15 @@ func (f *Fitness) passed(report *doctor.Report) {
 	f.entry.Versions = f.entry.Versions[:min(maxLoggedVersions, len(f.entry.Versions))]
 }
 
+// LoggedURLs returns server URLs as the log stores them: without secrets, and of limited length.
 func LoggedURLs(urls string) string {
 	return truncate(problem.Redact(connect.Redacted(urls)), maxLoggedURLs)
 }
 
-// truncate cuts s to at most the given number of bytes of valid UTF-8.
-func truncate(s string, most int) string {
-	if len(s) > most {
-		s = s[:most]
+// truncate cuts s to at most limit bytes of valid UTF-8.
+func truncate(s string, limit int) string {
+	if len(s) > limit {
+		s = s[:limit]
 	}
 	return strings.ToValidUTF8(s, "")
 }
@@ -328,7 +329,7 @@ func (f *Fitness) CheckConnectSize(cred *mint.Credential) error {
 	}
 	f.floors.ControlLine = line
 	report := f.survey.Judge(f.floors)
-	f.passed(report)
+	f.notePassed(report)
 	return f.dialer.Env.refuseUnfit(f.dialer.withoutNeededListeners(report))
 }
 
@@ -340,6 +341,7 @@ func (f *Fitness) Record() error {
 	return f.dialer.Dir.AppendLog(f.dialer.space, f.dialer.Env.Now(), f.Entries("")...)
 }
 
+// Entries returns the log entry of the doctor's run for the given user, or nothing if f is nil.
 func (f *Fitness) Entries(user string) []keydir.LogEntry {
 	if f == nil {
 		return nil
@@ -352,14 +354,15 @@ func (f *Fitness) Entries(user string) []keydir.LogEntry {
 // results could only warn that the listeners are open.
 func (d *Dialer) withoutNeededListeners(report *doctor.Report) *doctor.Report {
 	const leafCheck, mqttCheck = "D012", "D013"
-	l, out := LoginsOf(d.contract, d.topology, ""), *report
+	needed := LoginsOf(d.contract, d.topology, "")
+	out := *report
 	out.Checks = slices.DeleteFunc(slices.Clone(out.Checks), func(r doctor.Result) bool {
-		return l.Leaf && r.ID == leafCheck || l.MQTT && r.ID == mqttCheck
+		return needed.Leaf && r.ID == leafCheck || needed.MQTT && r.ID == mqttCheck
 	})
 	return &out
 }
 
-// Gather is [doctor.Gather] with nc's proxy and TLS settings, which it needs to dial the other addresses of --server.
+// Gather calls [doctor.Gather] with nc's proxy and TLS settings, which the doctor needs to dial the other addresses of --server.
 func Gather(ctx context.Context, nc *nats.Conn, o doctor.Options) (*doctor.Snapshot, error) {
 	way, err := connect.Way(nc)
 	if err != nil {
@@ -370,9 +373,9 @@ func Gather(ctx context.Context, nc *nats.Conn, o doctor.Options) (*doctor.Snaps
 }
 
 func serverIDs(servers []doctor.ReportServer) []string {
-	out := []string{}
+	ids := []string{} // never nil: a nil Dialer.fitIDs accepts every server
 	for _, s := range servers {
-		out = append(out, s.ID)
+		ids = append(ids, s.ID)
 	}
-	return out
+	return ids
 }

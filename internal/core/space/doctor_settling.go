@@ -28,15 +28,15 @@ const busyWait = 10 * time.Second
 // [retry.Limit] has passed. It returns the last snapshot. The probes of o.Active write to the servers, so they do not run while it waits.
 func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather func(doctor.Options) (*doctor.Snapshot, error),
 	enough func(*doctor.Snapshot) bool) (*doctor.Snapshot, error) {
-	const brief = doctor.DefaultTimeout
+	const shortTimeout = doctor.DefaultTimeout
 	limit := retry.Limit(ctx, o.Timeout)
-	end := time.Now().Add(limit)
+	deadline := time.Now().Add(limit)
 	done := func() {}
 	defer func() { done() }()
 	announce := sync.OnceFunc(func() {
 		done = retry.Announce(ctx, awaitedCluster, limit.Round(time.Second))
 	})
-	repeat := func(o doctor.Options, trial bool) (*doctor.Snapshot, error) {
+	repeat := func(o doctor.Options, quickPoll bool) (*doctor.Snapshot, error) {
 		next := o
 		var unfinished *doctor.Snapshot
 		for {
@@ -46,21 +46,21 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 				return nil, err
 			}
 			took := time.Since(began)
-			if unfinished != nil && len(s.Varz.Answers) == 0 { // a server that searches for a lost account still works on the last round
+			if unfinished != nil && len(s.Varz.Answers) == 0 { // a server is still busy with the previous round, searching for a lost account
 				return unfinished, nil
 			}
-			if longer := min(busyWait, time.Until(end)); !trial && o.Health != nil && longer > 2*next.Timeout && s.Unfinished() {
+			if longer := min(busyWait, time.Until(deadline)); !quickPoll && o.Health != nil && longer > 2*next.Timeout && s.Unfinished() {
 				next.Timeout, unfinished = longer, s
 				continue
 			}
 			state := stateOf(s, o.Servers)
-			unsure := trial && state == clusterElecting && took >= brief // the round timed out, so it may lack a leader's answer
-			last := unsure || time.Until(end) < settlePause+took || enough(s)
+			unsure := quickPoll && state == clusterElecting && took >= shortTimeout // the round timed out, so it may lack a leader's answer
+			last := unsure || time.Until(deadline) < settlePause+took || enough(s)
 			lacksProbes := next.Active != o.Active && s.Interrupted == ""
 			switch {
 			case last && lacksProbes:
 				return gather(o)
-			case state == clusterSettled && lacksProbes: // that round may meet a new election
+			case state == clusterSettled && lacksProbes: // repeat the round with the probes; a new election may begin meanwhile
 				next.Active = o.Active
 				unfinished = nil
 				continue
@@ -75,9 +75,9 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 		}
 	}
 	// gather waits out its timeout for a request that was lost to a late server or an election. So first poll with a short timeout.
-	if o.Timeout > brief && jsapi.Clustered(nc) {
-		trial := doctor.Options{Timeout: brief, Servers: o.Servers, Accounts: o.Accounts, TLS: o.TLS, Dial: o.Dial, Now: o.Now}
-		if _, err := repeat(trial, true); err != nil {
+	if o.Timeout > shortTimeout && jsapi.Clustered(nc) {
+		quickPoll := doctor.Options{Timeout: shortTimeout, Servers: o.Servers, Accounts: o.Accounts, TLS: o.TLS, Dial: o.Dial, Now: o.Now}
+		if _, err := repeat(quickPoll, true); err != nil {
 			return nil, err
 		}
 	}
@@ -88,21 +88,21 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 type clusterState int
 
 const (
-	clusterSettled  clusterState = iota // also if a server was there and is gone, because the doctor then fails anyway
-	clusterJoining                      // it has just started, and lacks a server
+	clusterSettled  clusterState = iota // waiting cannot help; this includes a server that has left, because the doctor then fails anyway
+	clusterJoining                      // the cluster has just started, and lacks a server
 	clusterElecting                     // JetStream, a stream or a consumer has no leader that has heard from its peers
 )
 
-// routeTime is how long after its start a server may still be opening its routes. It tries each second.
+// routeTime is how long after its start a server may still be opening its routes. A server retries a route every second.
 const routeTime = 3 * time.Second
 
 // stateOf reads the state from a snapshot. stated is the number of servers that the user expects, or 0.
 func stateOf(s *doctor.Snapshot, stated int) clusterState {
-	grouped, size, leaderless := 0, 0, false
+	metaMembers, size, leaderless := 0, 0, false
 	var answered []*census.Server
-	young := false
+	justStarted := false
 	for _, a := range s.Varz.Answers {
-		young = young || a.Data != nil && a.Data.Now.Sub(a.Data.Start) < routeTime
+		justStarted = justStarted || a.Data != nil && a.Data.Now.Sub(a.Data.Start) < routeTime
 		server := &census.Server{Name: a.Server.Name}
 		answered = append(answered, server)
 		if a.Data == nil || a.Data.JetStream == nil || a.Data.JetStream.Meta == nil {
@@ -111,43 +111,43 @@ func stateOf(s *doctor.Snapshot, stated int) clusterState {
 		meta := a.Data.JetStream.Meta
 		server.Group = &census.Group{Size: meta.Size, Peers: meta.Peers}
 		server.Uptime = a.Data.Now.Sub(a.Data.Start)
-		grouped++
+		metaMembers++
 		size = max(size, meta.Size)
 		leaderless = leaderless || meta.Leader == ""
 	}
-	whole := grouped > 0 && grouped >= size && len(answered) >= stated
+	allAnswered := metaMembers > 0 && metaMembers >= size && len(answered) >= stated
 	switch {
 	case census.Forming(answered, stated):
 		return clusterJoining
-	case young && !s.Meshed():
+	case justStarted && !s.Meshed():
 		return clusterJoining
-	case whole && (leaderless || slices.ContainsFunc(s.Accounts, electingIn) || s.Health.Settling()):
+	case allAnswered && (leaderless || slices.ContainsFunc(s.Accounts, electingIn) || s.Health.Settling()):
 		return clusterElecting
 	}
 	return clusterSettled
 }
 
 func electingIn(account doctor.AccountView) bool {
-	led := map[[2]string]bool{} // by stream and consumer
-	see := func(stream, consumer, server string, g *doctor.Group) {
+	hasLeader := map[[2]string]bool{} // by stream and consumer
+	noteLeader := func(stream, consumer, server string, g *doctor.Group) {
 		name := [2]string{stream, consumer}
-		led[name] = led[name] || g.LedBy(server)
+		hasLeader[name] = hasLeader[name] || g.LedBy(server)
 	}
 	for _, a := range account.Streams.Answers {
 		for _, stream := range cmp.Or(a.Data, &doctor.Jsz{}).Streams {
-			see(stream.Name, "", a.Server.Name, stream.Group)
+			noteLeader(stream.Name, "", a.Server.Name, stream.Group)
 		}
 	}
 	for _, a := range account.Consumers.Answers {
 		for _, stream := range cmp.Or(a.Data, &doctor.Consumerz{}).Streams {
 			for _, c := range stream.Consumers {
-				see(stream.Stream, c.Name, a.Server.Name, c.Group)
+				noteLeader(stream.Stream, c.Name, a.Server.Name, c.Group)
 			}
 		}
 	}
 	refused := func(s doctor.Inspected) bool {
 		return s.Error != nil && (s.Error.Code == jsapi.CodeNotForAccount || jsapi.Transient(&jsapi.Error{Code: s.Error.Code}))
 	}
-	return slices.Contains(slices.Collect(maps.Values(led)), false) ||
+	return slices.Contains(slices.Collect(maps.Values(hasLeader)), false) ||
 		account.Inspection != nil && slices.ContainsFunc(account.Inspection.Streams, refused)
 }

@@ -28,11 +28,11 @@ type Env struct {
 	offer keydir.Offer          // see UseAgent
 	batch *Batch                // nil for a single command
 	cache *cache                // nil for a single command
-	judge *credential.Judge     // shared by all mints of one space in a batch or a Resident
-	keys  map[string]signingKey // a batch's cache, by account; nil disables it
+	judge *credential.Judge     // shared by all mints of one space in a batch or a service handle
+	keys  map[string]signingKey // cached signing keys, by account; nil disables the cache
 }
 
-// UseAgent offers keys in an ssh-agent for those that the command makes. It is no field, because public packages hand out an Env.
+// UseAgent offers keys in an ssh-agent for use as the command's new keys. The field is unexported, because public packages expose Env.
 func UseAgent(e *Env, o keydir.Offer) { e.offer = o }
 
 // AgentOffer returns what [UseAgent] has set.
@@ -49,7 +49,7 @@ func ForService(e *Env) Env {
 	return own
 }
 
-// JudgeOf returns the cache of the invariants' verdicts. It is nil for a single command.
+// JudgeOf returns the cache of the results of invariant checks. It is nil for a single command.
 func JudgeOf(e *Env) *credential.Judge { return e.judge }
 
 // CacheSigningKeys makes a command read each account's signing key once. The command must not replace such a key.
@@ -70,13 +70,13 @@ func (e *Env) WarnCopied(d *keydir.Dir, space string) {
 	condition.Find(condition.Relocated, facts).Warn(e.Notes)
 }
 
-// EnterWithoutPlane enters the recorded host credentials of a space in its ledger while no plane runs.
+// EnterWithoutPlane adds the recorded host credentials of a space to the plane's ledger of credentials, while the plane is not running.
 type EnterWithoutPlane func(*Env, Request) error
 
 // UsePlane sets how a mint reaches the ledger of a space whose plane is down.
 func UsePlane(e *Env, enter EnterWithoutPlane) { e.enter = enter }
 
-// EnterInLedger calls the function of [UsePlane].
+// EnterInLedger calls the function that [UsePlane] has set.
 func EnterInLedger(ctx context.Context, e *Env, req Request) error {
 	if e.enter == nil {
 		return errors.New("the plane does not run here")

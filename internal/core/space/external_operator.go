@@ -28,7 +28,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
-// Operator is an operator that exists, and under which a directory becomes a guest. See [keydir.Dir.Guest].
+// Operator is an external operator, under which a directory creates its accounts. See [keydir.Dir.Guest].
 type Operator struct {
 	// Key returns the first of the keys whose seed is at hand. op is the operator that the servers trust.
 	Key    func(op *jwt.OperatorClaims, keys []string) (nkeys.KeyPair, error)
@@ -217,7 +217,8 @@ func (j joining) signerOf(op *jwt.OperatorClaims) (nkeys.KeyPair, error) {
 	trusted := slices.Contains(keys, j.made.SignerKey())
 	switch {
 	case j.made.OperatorKey() != op.Subject || !trusted && given.Key == nil:
-		return nil, exit.Refused(fmt.Errorf("the server does not trust %s, the key that signs the accounts of %s", j.made.SignerKey(), show.Path(j.space.Request.Dir)),
+		return nil, exit.Refused(fmt.Errorf("the server does not trust %s, the key that signs the accounts of %s",
+			j.made.SignerKey(), show.Path(j.space.Request.Dir)),
 			"name the servers that do; if their operator has retired the key, give the directory another with --operator or --operator-key")
 	case trusted && !given.OneKey:
 		return j.made.OperatorSigner()
@@ -303,7 +304,8 @@ func (j joining) checkFit() error {
 	if err := clocksAgree(report); err != nil {
 		return err
 	}
-	report.Checks = slice.Filter(report.Checks, func(c doctor.Result) bool { return slices.Contains(GateChecks, c.ID) }) // the next run warns of the rest
+	required := func(c doctor.Result) bool { return slices.Contains(GateChecks, c.ID) }
+	report.Checks = slice.Filter(report.Checks, required) // the doctor's next run warns of the other checks
 	return s.Env.refuseUnfit(report)
 }
 
@@ -377,7 +379,8 @@ func (j joining) updateStore(op trustedOperator, system systemJWTs, pushed, key,
 		case keydir.SignedBy(token, key):
 			return token, nil
 		case pushed == "" && dateOf(token) >= dateOf(system.newest):
-			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the store's system account lacks the directory's key %s; after you push it, run this again\n", key)
+			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the store's system account lacks the directory's key %s; "+
+				"after you push it, run this again\n", key)
 			return token, nil
 		case pushed == "":
 			fmt.Fprintf(s.Env.Notes, "cotalctl: note: the directory's key %s is added to the store's system account\n", key)

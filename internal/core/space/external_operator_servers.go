@@ -23,9 +23,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// stores returns the folders of a guest's operator that are on this machine.
-func (v *Servers) stores() []string {
-	known, _ := keydir.KnownTo(v.Dir) // the link has reported an error
+// nscStores returns the external operator's folders in the nsc stores that exist on this machine.
+func (v *Servers) nscStores() []string {
+	known, _ := keydir.KnownTo(v.Dir) // Servers.link has already reported any error
 	if o := v.Req.operator; o != nil && o.Store != "" {
 		known.Stores = slice.AppendNew(known.Stores, o.Store)
 	}
@@ -35,12 +35,12 @@ func (v *Servers) stores() []string {
 	})
 }
 
-// refreshCopies keeps the copies of a guest's accounts current that nsc pull has made.
+// refreshCopies updates the copies of the accounts that "nsc pull" has made, if the directory is under an external operator.
 func (v *Servers) refreshCopies() error {
 	if !v.Dir.Guest() {
 		return nil
 	}
-	stores := v.stores()
+	stores := v.nscStores()
 	for _, store := range stores {
 		edited, err := v.writer.RefreshCopies(v.Env.Context, store)
 		if err != nil {
@@ -59,11 +59,11 @@ func (v *Servers) refreshCopies() error {
 	return nil
 }
 
-// ErrPinned is the cause of a refusal for accounts that a server takes, and admits no user of.
+// ErrPinned means that a server accepts an account's JWT but refuses its users, because resolver_pinned_accounts lacks the account.
 var ErrPinned = errors.New("its resolver_pinned_accounts lacks")
 
-// checkPinned fails if the operator's servers will admit no user of one of a guest's accounts. They take its JWT all the same, and show
-// resolver_pinned_accounts only by counting the logins that it has refused. nc is a connection of the doctor role, or nil.
+// checkPinned fails with [ErrPinned] if an external operator's servers refuse the users of one of the space's accounts. A server reveals
+// resolver_pinned_accounts only by its count of the logins that this setting has refused. nc is a connection of the doctor role, or nil.
 func (d *Dialer) checkPinned(nc *nats.Conn) error {
 	if nc == nil || !d.Dir.Guest() {
 		return nil
@@ -71,7 +71,7 @@ func (d *Dialer) checkPinned(nc *nats.Conn) error {
 	var refused []string
 	for _, name := range d.topology.Accounts {
 		key, err := d.Env.signingKey(d.Dir, d.space, keydir.AccountID(d.topology.Accounts, name))
-		if err == nil && d.refuses(key) { // whoever needs the key reports an error
+		if err == nil && d.refusesUser(key) { // the step that needs the key reports the error
 			refused = append(refused, key.account.Public)
 		}
 	}
@@ -86,9 +86,10 @@ func (d *Dialer) checkPinned(nc *nats.Conn) error {
 		strings.Join(refused, ", ")), "add those keys on every server, reload it, and run this again")
 }
 
+// CheckAdmitted fails with [ErrPinned] if an external operator's servers refuse the users of one of the space's accounts.
 func (v *Servers) CheckAdmitted() error { return v.checkPinned(v.Home.Doctor) }
 
-// connectAccount is [Dialer.Connect], and explains a login that resolver_pinned_accounts has refused.
+// connectAccount calls [Dialer.Connect], and explains the error if resolver_pinned_accounts has refused the login.
 func (v *Servers) connectAccount(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
 	conn, err := v.Connect(ctx, account, profile, in)
 	if err != nil && errors.Is(connect.Cause(err), nats.ErrAuthorization) {
@@ -99,8 +100,8 @@ func (v *Servers) connectAccount(ctx context.Context, account, profile string, i
 	return conn, err
 }
 
-// refuses reports whether a named server refuses a new user of an account.
-func (d *Dialer) refuses(key signingKey) bool {
+// refusesUser reports whether any server at the dialer's URLs refuses a new user of an account.
+func (d *Dialer) refusesUser(key signingKey) bool {
 	cred, err := MintProbe(d.Env, key.issuer, key.account)
 	if err != nil {
 		return false
@@ -120,7 +121,7 @@ func LostKey(d *keydir.Dir, urls string, err error) error {
 	if d == nil || !errors.Is(connect.Cause(err), nats.ErrAuthorization) {
 		return err
 	}
-	if own, stranger := ownServers(d, urls); stranger && (own != "" || !d.Guest()) {
+	if own, foreignServer := ownServers(d, urls); foreignServer && (own != "" || !d.Guest()) {
 		return exit.Failed(cmp.Or(errors.Unwrap(err), err), "it seems to belong to another deployment, so check --server and --dir; the servers of "+
 			show.Path(d.Path())+" are "+cmp.Or(own, "not on record"))
 	}
@@ -129,7 +130,7 @@ func LostKey(d *keydir.Dir, urls string, err error) error {
 			"have an earlier system account, as after a start with an empty disk and a configuration from before rotate system; "+
 			"only then restart it on the output of cotalctl broker config --dir "+show.Arg(d.Path()))
 	}
-	spaces, _ := d.Spaces() // the hint can do without
+	spaces, _ := d.Spaces() // only for the hint, so an error does not matter
 	return exit.Failed(fmt.Errorf("the server refuses the system credentials of %s; a push of the system account from elsewhere, as by nsc push, "+
 		"removes their signing key %s", show.Path(d.Path()), d.GuestKey()),
 		"the space's users are not affected; add a new key with cotalctl provision space "+cmp.Or(append(spaces, "NAME")...)+

@@ -13,19 +13,19 @@ import (
 
 // Hosted is the set of provisioned spaces that a directory's broker serves.
 type Hosted struct {
-	dir    *keydir.Dir
-	spaces []hosted
-	unread bool // the contract of some space could not be loaded
+	dir        *keydir.Dir
+	spaces     []hostedSpace
+	loadFailed bool // the contract of some space could not be loaded
 }
 
-type hosted struct {
+type hostedSpace struct {
 	record.Record
 	contract *contract.Contract
 }
 
-// Host reads the spaces of a directory, loading each contract once. With anyway, a contract that fails to load is only a warning, and its
-// space is served as provisioned. A half-edited file must not keep a broker from starting.
-func Host(env *Env, d *keydir.Dir, anyway bool) (*Hosted, error) {
+// Host reads the spaces of a directory, loading each contract once. With lenient, a contract that fails to load is only a warning, and its space is
+// served as provisioned. A half-edited file must not keep a broker from starting.
+func Host(env *Env, d *keydir.Dir, lenient bool) (*Hosted, error) {
 	loaded := map[string]*contract.Contract{} // keyed by the contract name or path in the record
 	names, err := d.Spaces()
 	if err != nil {
@@ -40,33 +40,33 @@ func Host(env *Env, d *keydir.Dir, anyway bool) (*Hosted, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := applyWaiting(env, d, name); err != nil && !anyway {
+		if err := applyWaiting(env, d, name); err != nil && !lenient {
 			return nil, err
 		} else if err != nil {
 			fmt.Fprintf(env.Notes, "cotalctl: warning: %s\n", err)
 		}
-		rec := record.Record{info, d.Path(), name}
+		rec := record.Record{SpaceInfo: info, Dir: d.Path(), Space: name}
 		c := loaded[rec.Contract]
 		if c == nil || rec.Name != "" && rec.Name != c.Name {
 			c, err = record.ContractOf(rec)
-			if err != nil && !anyway {
+			if err != nil && !lenient {
 				return nil, err
 			}
 			if err != nil {
 				reason, _, _ := strings.Cut(err.Error(), "\n")
 				fmt.Fprintf(env.Notes, "cotalctl: warning: the contract of space %s cannot be loaded, so the space is served as it was provisioned, "+
 					"without its memory streams: %s\n", name, reason)
-				h.unread = true
+				h.loadFailed = true
 				continue
 			}
 			loaded[rec.Contract] = c
 		}
-		h.spaces = append(h.spaces, hosted{rec, c})
+		h.spaces = append(h.spaces, hostedSpace{rec, c})
 	}
 	return h, nil
 }
 
-// applyWaiting writes the revocations that wait into the accounts, because a server starts with the accounts as the directory has them.
+// applyWaiting writes the pending revocations into the accounts, because a server starts with the accounts as the directory has them.
 func applyWaiting(env *Env, d *keydir.Dir, name string) error {
 	if err := WriterOf(env, d, name, 0).ApplyWaiting(env.Context); err != nil {
 		return exit.Failed(fmt.Errorf("a revocation waits in space %s, and cannot be written into its accounts: %w", name, err),
@@ -78,7 +78,7 @@ func applyWaiting(env *Env, d *keydir.Dir, name string) error {
 // Options returns server options that satisfy the contracts of all spaces.
 func (h *Hosted) Options() keydir.ServerOptions {
 	var out keydir.ServerOptions
-	if h.unread || len(h.spaces) == 0 { // server.conf has the limits of a contract that failed to load, or that a restore will bring
+	if h.loadFailed || len(h.spaces) == 0 { // keep server.conf's limits: a contract that failed to load, or a later restore, may need them
 		out = h.dir.ConfigOptions()
 	}
 	for _, s := range h.spaces {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// verifyIssuers fails unless the callout and the plane have the provisioned contract. It unlocks the directory, which a plane needs for that.
+// verifyIssuers fails unless the callout and the plane use the provisioned contract. It unlocks the directory, so a plane can load the contract.
 func verifyIssuers(s *Space, replaced *contract.Contract) error {
 	if !s.Info.Callout || !s.Servers.External() {
 		return nil
@@ -33,8 +33,8 @@ func verifyIssuers(s *Space, replaced *contract.Contract) error {
 	return err
 }
 
-// issuersBeyond returns the findings about the instances of all brokers, if there are several.
-func (v *Servers) issuersBeyond() ([]issuer.Finding, error) {
+// issuersOfAllBrokers returns the findings about the callout and plane instances on all brokers, or nothing if there is only one broker.
+func (v *Servers) issuersOfAllBrokers() ([]issuer.Finding, error) {
 	links := v.Set.Links()
 	if len(links) < 2 {
 		return nil, nil
@@ -43,14 +43,14 @@ func (v *Servers) issuersBeyond() ([]issuer.Finding, error) {
 	if err != nil || want.Callout == "" {
 		return nil, err
 	}
-	r, err := want.Inspect(v.Env.Context, issuer.On(links), 0, nil)
+	report, err := want.Inspect(v.Env.Context, issuer.On(links), 0, nil)
 	for _, l := range links[1:] {
-		conns, unlisted := l.Connections(v.Env.Context, want.Callout, true)
-		if unlisted == nil && !slices.ContainsFunc(conns, issuer.TakesLogins) {
+		conns, listErr := l.Connections(v.Env.Context, want.Callout, true)
+		if listErr == nil && !slices.ContainsFunc(conns, issuer.TakesLogins) {
 			names := strings.Join(sorted.Set(sorted.Values(l.Servers)), ", ")
-			r.Findings = append(r.Findings, issuer.Finding{Kind: issuer.Unchecked, Object: "callout",
+			report.Findings = append(report.Findings, issuer.Finding{Kind: issuer.Unchecked, Object: "callout",
 				Text: "logins with a token at " + names + ", where no instance of the callout takes any", Hint: "if people log in there, start one"})
 		}
 	}
-	return r.Findings, err
+	return report.Findings, err
 }

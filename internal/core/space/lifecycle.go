@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// ProvisionHolder plans the durables and KV entries of one user of a lifecycle. It refuses a user for which no credential could be minted.
-// Changes returned by earlier calls become invalid.
+// ProvisionHolder plans the durables and KV entries that a lifecycle declares for one user, its holder. It refuses a user for whom no credential
+// could be minted. The Changes that earlier calls have returned become invalid.
 func ProvisionHolder(s *Space, lifecycle string, params record.Params) (*Change, error) {
 	s.session.CloseHolders()
 	in, err := holderInput(s, lifecycle, params)
@@ -26,7 +26,7 @@ func ProvisionHolder(s *Space, lifecycle string, params record.Params) (*Change,
 	return ProvisionInput(s, lifecycle, in)
 }
 
-// ProvisionInput is ProvisionHolder for parameters that are already parsed.
+// ProvisionInput is like [ProvisionHolder], for parameters that are already parsed and checked.
 func ProvisionInput(s *Space, lifecycle string, in compile.Input) (*Change, error) {
 	if err := s.restoreMemory(); err != nil {
 		return nil, err

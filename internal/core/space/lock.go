@@ -4,9 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
 	"math"
+	"os"
+	"path/filepath"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -16,23 +22,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// hold says how a directory is locked.
-type hold struct {
-	wait  time.Duration // a hung command must not block others forever
+// lockOptions say how a directory is locked.
+type lockOptions struct {
+	wait  time.Duration // the longest wait for the lock; a hung command must not block others forever
 	pause bool          // see [keydir.Dir.Pause]
 }
 
-// UntilFree is the wait of a command that cannot give up, because it is halfway through.
+// UntilFree is an unlimited wait for the lock, for a command that cannot give up because it is halfway through.
 const UntilFree = math.MaxInt64
 
-// lockDir is the only place that locks a directory. Another command may have edited it meanwhile, so lock then reads the operator and the system
-// account again. Callers read records, contracts and accounts after it.
-func lockDir(e *Env, d *keydir.Dir, h hold) (unlock func(), err error) {
+// lockDir is the only function that locks a directory. Another command may have edited the directory during the wait, so lockDir reads the operator
+// and the system account again. Callers read records, contracts and accounts afterwards.
+func lockDir(e *Env, d *keydir.Dir, opts lockOptions) (unlock func(), err error) {
 	take := d.Lock
-	if h.pause {
+	if opts.pause {
 		take = d.Pause
 	}
-	ctx, cancel := context.WithTimeout(e.Context, h.wait)
+	ctx, cancel := context.WithTimeout(e.Context, opts.wait)
 	defer cancel()
 	if unlock, err = take(ctx); err != nil {
 		return nil, err
@@ -55,10 +61,10 @@ func Pause(env *Env, d *keydir.Dir) (release func(), err error) {
 		b.editing.Lock()
 		leaveBatch = b.editing.Unlock
 	}
-	if b.holds() {
+	if b.hasBroker() {
 		return leaveBatch, nil
 	}
-	unlock, err := lockDir(env, d, hold{wait: retry.Given(env.Context, pauseWait), pause: true})
+	unlock, err := lockDir(env, d, lockOptions{wait: retry.Given(env.Context, pauseWait), pause: true})
 	if err != nil {
 		leaveBatch()
 		return nil, err
@@ -69,14 +75,14 @@ func Pause(env *Env, d *keydir.Dir) (release func(), err error) {
 	}, nil
 }
 
-// Edit locks the directory at path, and calls edit with it. It waits that long for the lock.
+// Edit locks the directory at path, and calls edit with it. wait is the longest wait for the lock.
 func Edit(env *Env, path string, wait time.Duration, edit func(*keydir.Dir) error) error {
 	d, err := keydir.OpenRecords(path)
 	if err != nil {
 		return err
 	}
 	d.Observe(env.Wrote)
-	unlock, err := lockDir(env, d, hold{wait: wait})
+	unlock, err := lockDir(env, d, lockOptions{wait: wait})
 	if err != nil {
 		return err
 	}
@@ -84,10 +90,9 @@ func Edit(env *Env, path string, wait time.Duration, edit func(*keydir.Dir) erro
 	return edit(d)
 }
 
-// Lock locks the directory until Close, unless the batch has done so. It then reads the space's record into s.recorded, and fails if the
-// space is away.
+// Lock locks the directory until [Space.Close], unless the batch has locked it already. It then calls [Space.ReadRecord].
 func (s *Space) Lock() error {
-	if s.Env.batch.holds() {
+	if s.Env.batch.hasBroker() {
 		s.Dir = s.Env.batch.dir
 		return target.InTurn(s.ReadRecord, s.acceptAgent)
 	}
@@ -95,7 +100,7 @@ func (s *Space) Lock() error {
 	if s.Servers.noWait {
 		return s.lockIfFree()
 	}
-	unlock, err := lockDir(s.Env, s.Dir, hold{wait: retry.Limit(s.Env.Context, s.Request.Timeout)}) // its holder may wait for an election
+	unlock, err := lockDir(s.Env, s.Dir, lockOptions{wait: retry.Limit(s.Env.Context, s.Request.Timeout)}) // the holder may await an election
 	if err != nil {
 		return err
 	}
@@ -106,25 +111,26 @@ func (s *Space) Lock() error {
 	return s.Writer().ApplyWaiting(s.Env.Context)
 }
 
-// lockIfFree is lock for a revocation. That needs the lock only to start a broker on the directory's stores, and can do without one.
+// lockIfFree is [Space.Lock] for a revocation. It does not wait, because a revocation needs the lock only to start an optional embedded broker.
 func (s *Space) lockIfFree() (err error) {
 	if s.Request.Server == "" {
-		if s.ReleaseLock, err = lockDir(s.Env, s.Dir, hold{}); err != nil && !errors.Is(err, keydir.ErrLocked) {
+		if s.ReleaseLock, err = lockDir(s.Env, s.Dir, lockOptions{}); err != nil && !errors.Is(err, keydir.ErrLocked) {
 			return err
 		}
 	}
 	return s.ReadRecord()
 }
 
-// shortWait is how long the lock of the accounts is awaited by a revocation. Its holder only writes files, so it must be frozen by then.
+// shortWait is how long a revocation waits for the lock of the accounts. The lock's holder only writes files, so a slower holder is frozen.
 const shortWait = time.Second
 
-// WriterOf returns a writer of a space's accounts that reaches no server yet.
+// WriterOf returns a writer of a space's accounts that is not connected to any server yet.
 func WriterOf(e *Env, d *keydir.Dir, space string, timeout time.Duration) *accounts.Writer {
-	return &accounts.Writer{Dir: d, Space: space, Now: e.Now, Notes: e.Notes, Timeout: timeout, Wait: cmp.Or(retry.Limit(e.Context, timeout), time.Minute)}
+	return &accounts.Writer{Dir: d, Space: space, Now: e.Now, Notes: e.Notes, Timeout: timeout,
+		Wait: cmp.Or(retry.Limit(e.Context, timeout), time.Minute)}
 }
 
-// Writer returns the writer of the space's accounts. It reaches servers after [servers.link].
+// Writer returns the writer of the space's accounts. [Servers.link] connects the writer to the servers.
 func (s *Space) Writer() *accounts.Writer {
 	if s.accountWriter == nil {
 		w := WriterOf(s.Env, s.Dir, s.Name, s.Request.Timeout)
@@ -140,12 +146,12 @@ func (s *Space) Writer() *accounts.Writer {
 	return s.accountWriter
 }
 
-// Update calls edit with the accounts locked. Every file that a revocation writes must be written so.
+// Update calls edit with the accounts locked. A file that a revocation also writes must be written only inside edit.
 func (s *Space) Update(edit func(accounts.Locked) error) error {
 	return s.Writer().Update(s.Env.Context, edit)
 }
 
-// ReadRecord reads space.yaml into s.Recorded. It fails for a condition that forbids the command whatever its servers are.
+// ReadRecord reads space.yaml into s.Recorded. It fails if a condition that needs no server to detect, such as a migration, forbids the command.
 func (s *Space) ReadRecord() (err error) {
 	if s.Recorded, err = record.Read(s.Request.Dir, s.Name); err != nil {
 		return err
@@ -154,4 +160,52 @@ func (s *Space) ReadRecord() (err error) {
 		return checkNotCopying(s.Loaded)
 	}
 	return condition.Refusal(condition.Facts{Dir: s.Dir, Spaces: []record.Record{s.Recorded}}, s.Servers.kind)
+}
+
+// copyLock returns the path of the file that is locked while a migrating space's streams are copied. Only a killed run leaves the file behind.
+func copyLock(s record.Loaded) string {
+	return filepath.Join(s.Dir.Path(), "spaces", s.Name, "copy.lock")
+}
+
+// WhileUnlocked calls copyStreams without the directory's lock, so that other commands need not wait. With an embedded broker the lock is kept,
+// because no other command could reach that broker.
+func (s *Space) WhileUnlocked(copyStreams func() error) error {
+	if s.Servers.Broker != nil {
+		return copyStreams()
+	}
+	release := func() {}
+	if s.Request.Away { // the space is marked as migrating, which keeps out every command except a restore or a move
+		var err error
+		if release, err = files.TryLock(copyLock(s.Loaded)); err != nil {
+			return err
+		}
+	}
+	defer release()
+	s.ReleaseLock()
+	failed := copyStreams()
+	unlock, err := lockDir(s.Env, s.Dir, lockOptions{wait: UntilFree})
+	if err != nil {
+		return cmp.Or(failed, err)
+	}
+	s.ReleaseLock = unlock
+	s.Writer().DropReadings()
+	if s.Request.Away {
+		release() // Windows cannot remove an open file
+		failed = cmp.Or(failed, files.Remove(copyLock(s.Loaded)))
+	}
+	return cmp.Or(failed, s.ReadRecord())
+}
+
+// checkNotCopying fails while another command is in [Space.WhileUnlocked] for this space.
+func checkNotCopying(s record.Loaded) error {
+	if _, err := os.Stat(copyLock(s)); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	release, err := files.TryLock(copyLock(s))
+	if errors.Is(err, files.ErrLocked) {
+		return exit.Failed(fmt.Errorf("another command is copying the streams of space %s", s.Name), "wait for it to finish, then try again")
+	} else if err == nil {
+		release()
+	}
+	return err
 }

@@ -20,47 +20,48 @@ import (
 func Logged(s *Space, plan *provision.Plan, do func() error) error {
 	isNew := s.Recorded.Contract == ""
 	var before []keydir.Issued
-	if !isNew && s.Dir != nil && slices.ContainsFunc(plan.Actions, endsLogins) {
+	if !isNew && s.Dir != nil && slices.ContainsFunc(plan.Actions, mayRevokeLogins) {
 		before = minted.Valid(s.Loaded, s.Env.Now())
 	}
-	records := target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}
-	was, _ := records.AppliedText() // the log must not fail a change
+	state := target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}
+	oldPolicy, _ := state.AppliedText() // the log must not fail a change
 	err := do()
 	if plan.Pending() == 0 || s.Dir == nil {
 		return err
 	}
-	e := changeEntry(s.Env, plan, err)
-	e.Reached = s.Servers.Reached()
-	if after, unread := minted.StillValid(s.Dir, s.Name, before); unread == nil && len(after) < len(before) {
+	entry := changeEntry(s.Env, plan, err)
+	entry.Reached = s.Servers.Reached()
+	if after, readErr := minted.StillValid(s.Dir, s.Name, before); readErr == nil && len(after) < len(before) {
 		left := slice.Group(after, minted.ID)
-		e.Ended = minted.Logins(s.Loaded, slice.Filter(before, func(i keydir.Issued) bool { return left[minted.ID(i)] == nil }))
+		entry.Ended = minted.Logins(s.Loaded, slice.Filter(before, func(i keydir.Issued) bool { return left[minted.ID(i)] == nil }))
 	}
 	if plan.Space == "" {
-		logEverywhere(s.Env, s.Dir, e)
+		logEverywhere(s.Env, s.Dir, entry)
 		return err
 	}
-	rec, unread := record.Read(s.Dir.Path(), s.Name)
-	if unread != nil || rec.Contract == "" { // no space has come of it
+	rec, readErr := record.Read(s.Dir.Path(), s.Name)
+	if readErr != nil || rec.Contract == "" { // the change has not created the space
 		return err
 	}
-	if text, _ := records.AppliedText(); record.ManagedByApply(rec) && (isNew || !bytes.Equal(text, was)) { // it was restored
-		e.Policy = changelog.Text(text)
-		e.Barred = minted.RevokedListedUsers(s.Loaded)
+	text, _ := state.AppliedText()
+	if record.ManagedByApply(rec) && (isNew || !bytes.Equal(text, oldPolicy)) { // a restore has brought the policy
+		entry.Policy = changelog.Text(text)
+		entry.Barred = minted.RevokedListedUsers(s.Loaded)
 	} else if !record.ManagedByApply(rec) {
-		e.Contract = record.ContractID(rec)
-		e.First = isNew && len(minted.Valid(s.Loaded, s.Env.Now())) == 0 // a restore brings credentials
+		entry.Contract = record.ContractID(rec)
+		entry.First = isNew && len(minted.Valid(s.Loaded, s.Env.Now())) == 0 // a restore brings credentials
 	}
-	changelog.Warn(s.Env.Notes, changelog.Append(record.Folder(s.Dir, s.Name), s.Env.Now(), e))
+	changelog.Warn(s.Env.Notes, changelog.Append(record.Folder(s.Dir, s.Name), s.Env.Now(), entry))
 	return err
 }
 
-func endsLogins(a provision.Action) bool {
+func mayRevokeLogins(a provision.Action) bool {
 	return a.Action != provision.None && slices.Contains([]string{provision.KindAccount, provision.KindKey, provision.KindCredential}, a.Kind)
 }
 
 func changeEntry(env *Env, plan *provision.Plan, failure error) changelog.Entry {
-	e := changelog.Entry{Origin: changelog.OriginOf(env.Context, "provision"), Event: changelog.Change}
-	e.Failed(failure)
+	entry := changelog.Entry{Origin: changelog.OriginOf(env.Context, "provision"), Event: changelog.Change}
+	entry.Failed(failure)
 	marks := map[string]string{provision.Create: apply.Add, provision.Delete: apply.Remove, provision.Update: apply.Look}
 	for _, a := range plan.Actions {
 		item := apply.Item{Mark: marks[a.Action], Kind: a.Kind, Name: a.Name, Effect: apply.Change}
@@ -71,22 +72,22 @@ func changeEntry(env *Env, plan *provision.Plan, failure error) changelog.Entry 
 			continue
 		}
 		if a.Action != provision.Update || len(a.Diff) == 0 {
-			e.Items = append(e.Items, item)
+			entry.Items = append(entry.Items, item)
 			continue
 		}
 		for _, item.Text = range a.Diff {
 			item.Key, _, _ = strings.Cut(item.Text, ":")
-			e.Items = append(e.Items, item)
+			entry.Items = append(entry.Items, item)
 		}
 	}
-	return e
+	return entry
 }
 
-// logEverywhere logs a change of the operator or the system account in each space.
-func logEverywhere(env *Env, d *keydir.Dir, e changelog.Entry) {
+// logEverywhere adds a change of the operator or of the system account to the log of every space.
+func logEverywhere(env *Env, d *keydir.Dir, entry changelog.Entry) {
 	spaces, err := d.Spaces()
 	for _, name := range spaces {
-		err = cmp.Or(changelog.Append(record.Folder(d, name), env.Now(), e), err)
+		err = cmp.Or(changelog.Append(record.Folder(d, name), env.Now(), entry), err)
 	}
 	changelog.Warn(env.Notes, err)
 }

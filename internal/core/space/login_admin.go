@@ -13,14 +13,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// AdminRole is the role of the scoped key in the system account with which cotalctl login lists and drops connections. No policy can have it,
-// because it does not begin with a space's name and a slash.
+// AdminRole is the role of the admin key: the scoped key in the system account with which "cotalctl login" lists and drops connections. No policy's
+// key can have this role, because the role does not begin with a space's name and a slash.
 const AdminRole = "cotalctl:login"
 
-// adminRequests are all that its users may publish.
+// adminRequests are the only subjects that the admin key's users may publish to.
 var adminRequests = jwt.StringList{"$SYS.REQ.SERVER.PING.JSZ", "$SYS.REQ.SERVER.PING.STATSZ", "$SYS.REQ.ACCOUNT.*.CONNZ", "$SYS.REQ.SERVER.*.KICK"}
 
-// LacksAdmin reports whether the key is missing, and can be added.
+// LacksAdmin reports whether the admin key is missing and can be added.
 func LacksAdmin(s *Space) (bool, error) {
 	if s.Dir.Guest() {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the system account is the operator's, so cotalctl login will not list or drop connections")
@@ -33,11 +33,11 @@ func LacksAdmin(s *Space) (bool, error) {
 	if !errors.Is(err, keydir.ErrNotFound) {
 		return false, err
 	}
-	held, err := s.Servers.JWTsOf(s.Dir.SystemAccount())
-	return err == nil && !s.Dir.SystemAhead(held), err
+	serverJWTs, err := s.Servers.JWTsOf(s.Dir.SystemAccount())
+	return err == nil && !s.Dir.SystemAhead(serverJWTs), err
 }
 
-// RestoreAdmin makes the key for a restored callout, because no backup has the system account.
+// RestoreAdmin makes the admin key for a restored callout, because a backup does not contain the system account.
 func RestoreAdmin(s *Space) error {
 	if !s.Info.Callout || !s.Contract.Policy {
 		return nil
@@ -52,12 +52,13 @@ func RestoreAdmin(s *Space) error {
 	return s.Servers.pushAndVerifySystem()
 }
 
+// AddAdmin generates the admin key, and puts it into the directory's system account in place of any earlier admin key. It pushes nothing.
 func AddAdmin(s *Space) error {
 	key, public, err := s.newSigningKey()
 	if err != nil {
 		return err
 	}
-	held, err := s.Servers.JWTsOf(s.Dir.SystemAccount())
+	serverJWTs, err := s.Servers.JWTsOf(s.Dir.SystemAccount())
 	if err != nil {
 		return err
 	}
@@ -68,8 +69,8 @@ func AddAdmin(s *Space) error {
 	scope.Key, scope.Role, scope.Description = public, AdminRole, "lists and drops connections for cotalctl login"
 	scope.Template.Pub.Allow, scope.Template.Sub.Allow = adminRequests, jwt.StringList{"_INBOX_login.{{subject()}}.>"}
 	scope.Template.AllowedConnectionTypes = jwt.StringList{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
-	return s.Update(func(record accounts.Locked) error {
-		return record.EditSystem(held, func(c *jwt.AccountClaims) {
+	return s.Update(func(locked accounts.Locked) error {
+		return locked.EditSystem(serverJWTs, func(c *jwt.AccountClaims) {
 			for _, lost := range keydir.ScopesByRole(c, AdminRole) {
 				c.SigningKeys.Remove(lost.Key)
 			}
@@ -79,7 +80,7 @@ func AddAdmin(s *Space) error {
 }
 
 // LoginAdmin returns the options to connect as a system user who may list and drop connections. The user exists only in memory. It fails with
-// [keydir.ErrNotFound] unless callout provision has made the key.
+// [keydir.ErrNotFound] unless "callout provision" has made the admin key.
 func LoginAdmin(env *Env, d *keydir.Dir) ([]nats.Option, error) {
 	signer, system, _, err := d.SystemSigner(AdminRole)
 	if err != nil {
@@ -95,7 +96,8 @@ func LoginAdmin(env *Env, d *keydir.Dir) ([]nats.Option, error) {
 	c.Name, c.IssuerAccount, c.Expires = ClientName+" login", system.Public, env.Now().Add(BriefLifetime).Unix()
 	c.SetScoped(true)
 	token, err := keydir.SignUser(c, signer, env.Now())
-	return []nats.Option{nats.UserJWT(func() (string, error) { return token, nil }, user.Sign), nats.CustomInboxPrefix("_INBOX_login." + public)}, err
+	return []nats.Option{nats.UserJWT(func() (string, error) { return token, nil }, user.Sign),
+		nats.CustomInboxPrefix("_INBOX_login." + public)}, err
 }
 
 // BriefLifetime limits the lifetime of an unrecorded credential.

@@ -32,14 +32,14 @@ func keepsMemory(c *contract.Contract) bool {
 	return false
 }
 
-// InMemory returns a test for plan actions on things that the broker keeps only in memory. These are memory streams and buckets (with their
-// durables and KV entries), and the space's own memory durables on file streams.
+// InMemory returns a function that reports whether a plan action changes something that the broker keeps only in memory: a memory stream or bucket
+// (with its durables and KV entries), or one of the space's own memory durables on a file stream.
 func InMemory(s record.Loaded) (func(provision.Action) bool, error) {
 	scope, err := compile.NewScope(s.Contract, s.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.Name}})
 	if err != nil {
 		return nil, err
 	}
-	whole, within := map[[2]string]bool{}, map[[2]string]bool{} // keyed by account and name
+	objects, parents := map[[2]string]bool{}, map[[2]string]bool{} // by account and name; the children of parents are in memory too
 	for id, r := range s.Contract.Resources {
 		if r.Config["storage"] != "memory" {
 			continue
@@ -49,9 +49,9 @@ func InMemory(s record.Loaded) (func(provision.Action) bool, error) {
 			return nil, err
 		}
 		account := scope.Account(id)
-		whole[[2]string{account, stream}], within[[2]string{account, stream}] = true, true
+		objects[[2]string{account, stream}], parents[[2]string{account, stream}] = true, true
 		if r.Bucket {
-			within[[2]string{account, strings.TrimPrefix(stream, "KV_")}] = true // actions on records name the bucket
+			parents[[2]string{account, strings.TrimPrefix(stream, "KV_")}] = true // actions on records name the bucket
 		}
 	}
 	for _, d := range s.Contract.Consumers {
@@ -66,30 +66,30 @@ func InMemory(s record.Loaded) (func(provision.Action) bool, error) {
 		if err != nil {
 			return nil, err
 		}
-		whole[[2]string{scope.Account(d.Resource), stream + "/" + name}] = true
+		objects[[2]string{scope.Account(d.Resource), stream + "/" + name}] = true
 	}
 	return func(a provision.Action) bool {
-		of, _, inside := strings.Cut(a.Name, "/")
-		return whole[[2]string{a.Account, a.Name}] || inside && within[[2]string{a.Account, of}]
+		parent, _, isChild := strings.Cut(a.Name, "/")
+		return objects[[2]string{a.Account, a.Name}] || isChild && parents[[2]string{a.Account, parent}]
 	}, nil
 }
 
 // restoreMemory recreates the streams and durables that use memory storage, since the embedded broker starts without them. It skips the
-// accounts in fresh, which do not exist yet.
-func (s *Space) restoreMemory(fresh ...string) error {
+// accounts in newAccounts, which do not exist yet.
+func (s *Space) restoreMemory(newAccounts ...string) error {
 	if s.Servers.Broker == nil || s.restored || !keepsMemory(s.Contract) {
 		return nil
 	}
-	in, err := InMemory(s.Loaded)
+	inMemory, err := InMemory(s.Loaded)
 	if err != nil {
 		return err
 	}
-	plan, err := s.session.Plan(s.Env.Context, fresh)
+	plan, err := s.session.Plan(s.Env.Context, newAccounts)
 	if err != nil {
 		return err
 	}
 	plan.Actions = slices.DeleteFunc(plan.Actions, func(a provision.Action) bool {
-		return a.Action != provision.Create || slices.Contains(fresh, a.Account) || !in(a)
+		return a.Action != provision.Create || slices.Contains(newAccounts, a.Account) || !inMemory(a)
 	})
 	err = plan.Apply(s.Env.Context, nil)
 	s.restored = err == nil
@@ -107,12 +107,12 @@ func noteMemory(s *Space, plan *provision.Plan, note string) error {
 	if s.Servers.Broker == nil && s.Dir != nil || !keepsMemory(s.Contract) {
 		return nil
 	}
-	in, err := InMemory(s.Loaded)
+	inMemory, err := InMemory(s.Loaded)
 	if err != nil {
 		return err
 	}
 	for i, a := range plan.Actions {
-		if a.Action == provision.Create && in(a) {
+		if a.Action == provision.Create && inMemory(a) {
 			plan.Actions[i].Diff = append(plan.Actions[i].Diff, note)
 		}
 	}
@@ -125,12 +125,12 @@ const restoreTime = 10 * time.Second
 // Restore recreates all streams and durables with memory storage in a broker that has just started. A failure is only a warning: the
 // space's file streams still work, and provision creates the rest.
 func (h *Hosted) Restore(env *Env, broker *embedded.Server) {
-	elsewhere, unread := h.dir.Servers()
+	elsewhere, readErr := h.dir.Servers()
 	for _, hosted := range h.spaces {
-		if unread == nil && len(elsewhere) == 0 { // the directory's only server has just loaded the accounts
+		if readErr == nil && len(elsewhere) == 0 { // the directory's only server has just loaded the accounts
 			keydir.NotPushedFlag.Set(h.dir, hosted.Space, false)
 		}
-		if hosted.Away != "" || hosted.Replicas > 1 || !keepsMemory(hosted.contract) { // a replicated space lives on a cluster, not on this broker
+		if hosted.Away != "" || hosted.Replicas > 1 || !keepsMemory(hosted.contract) { // skip migrating spaces and those on a cluster
 			continue
 		}
 		if err := hosted.restore(env, h, broker); err != nil {
@@ -140,7 +140,7 @@ func (h *Hosted) Restore(env *Env, broker *embedded.Server) {
 	}
 }
 
-func (r hosted) restore(env *Env, h *Hosted, broker *embedded.Server) error {
+func (r hostedSpace) restore(env *Env, h *Hosted, broker *embedded.Server) error {
 	topology, err := record.TopologyOf(record.Choice{}, r.contract, r.Record)
 	if err != nil {
 		return err

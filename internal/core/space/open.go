@@ -17,10 +17,10 @@ import (
 // Purpose is what a space is opened for.
 type Purpose int
 
-// The purposes. [Open] does not take the last three, whose commands open the space in steps of their own.
+// The purposes. [Open] does not take the last three, whose commands call [NewSpace] and then open the space step by step.
 const (
 	ToEdit      Purpose = iota // change the durables or the scoped keys of a space that was provisioned before
-	ToProvision                // make the directory too, if it is missing
+	ToProvision                // provision a space, and make the directory too if it is missing
 	ToAdopt
 	ToBackUp
 	ToRevoke
@@ -38,7 +38,7 @@ const (
 // traits are the ways in which the purposes differ.
 type traits struct {
 	kind   condition.Kind
-	noWait bool // it waits for no other command and no slow server, and goes on without a contract that fails to load
+	noWait bool // the command waits for no other command and no slow server, and continues if the contract fails to load
 	strict bool // the servers must be counted, even with --skip-doctor, and their clocks must agree
 	rekeys bool // the directory's key is being replaced, so the servers need not trust it
 }
@@ -60,7 +60,7 @@ var purposes = map[Purpose]traits{
 	ToReplaceOperator: {kind: condition.ReplaceOperator, strict: true, rekeys: true},
 }
 
-// NewSpace is the only function that makes a Space.
+// NewSpace returns a Space that is not open yet. No other function makes a Space.
 func NewSpace(env *Env, req Request, p Purpose) *Space {
 	req.Unread = req.Unread || purposes[p].noWait
 	return &Space{Env: env, Request: req, Loaded: record.Loaded{Name: req.Name}, Servers: Servers{traits: purposes[p], began: time.Now()}}
@@ -97,7 +97,7 @@ func Open(env *Env, req Request, p Purpose) (*Space, error) {
 	return s, nil
 }
 
-// Attach tells the servers of the space's directory and contract. It connects to nothing.
+// Attach gives s.Servers the space's request, directory and contract. It connects to nothing.
 func (s *Space) Attach() {
 	v := &s.Servers
 	v.Req = s.Request
@@ -114,8 +114,8 @@ func (s *Space) Start() error {
 		return err
 	}
 	switch {
-	case v.Broker != nil && !s.Env.batch.holds():
-		s.Env.batch.keep(s)
+	case v.Broker != nil && !s.Env.batch.hasBroker():
+		s.Env.batch.takeBroker(s)
 	case v.noWait && v.Broker == nil && s.ReleaseLock != nil:
 		s.ReleaseLock()
 	}
@@ -132,6 +132,7 @@ func (s *Space) WithContract(name string, info keydir.SpaceInfo, c *contract.Con
 	return s
 }
 
+// CheckRunning fails unless the request names a server, or a broker runs on the directory.
 func CheckRunning(env *Env, req Request) error {
 	if req.Server != "" {
 		return nil

@@ -26,7 +26,7 @@ func MakeDir(env *Env, dir string) error {
 	return err
 }
 
-// WhilePortable locks a directory and calls read. It refuses a directory whose keys and records are not all that its spaces have.
+// WhilePortable locks a directory and calls read. It refuses a directory that a running broker, messages or a plane tie to this machine.
 func WhilePortable(env *Env, dir string, read func() error) error {
 	if _, err := keydir.Open(dir); err != nil { // it checks the seeds
 		return err

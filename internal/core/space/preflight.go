@@ -45,7 +45,7 @@ func checkClock(server string, ahead time.Duration) error {
 		"correct the clock with NTP and run it again; nothing was changed")
 }
 
-// ErrNoKeys is the error for --server with a directory that does not exist yet.
+// ErrNoKeys returns the error for --server with a directory that does not exist yet.
 func ErrNoKeys(req Request) error {
 	return fmt.Errorf("server %s cannot trust the keys of %s, which do not exist yet", connect.Redacted(req.Server), show.Path(req.Dir))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -24,22 +25,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// assessor finds what provision space does to messages and to users.
+// assessor finds the effects of the command "provision space" on messages and on users.
 type assessor struct {
 	space    *Space
 	versions assess.Change // the replaced contract and the new one, without a snapshot of the servers; zero if the contract stays
 	assessed *apply.Plan   // collects the findings
 }
 
-// assessStores finds what the change does to messages. A new space has none.
+// assessStores finds the effects of the change on messages. A new space has no messages.
 func (a assessor) assessStores(plan *provision.Plan) error {
+	s := a.space
 	change := a.versions
-	if !a.space.Provisioned() || !change.Edited && plan.Pending() == 0 {
+	if !s.Provisioned() || !change.Edited && plan.Pending() == 0 {
 		a.refuseCrowded(plan, nil)
 		return nil
 	}
 	if !change.Edited {
-		same, err := assess.NewVersion(a.space.Contract, a.space.Topology, a.space.Name, a.space.Info.Replicas)
+		same, err := assess.NewVersion(s.Contract, s.Topology, s.Name, s.Info.Replicas)
 		if err != nil {
 			return err
 		}
@@ -55,22 +57,22 @@ func (a assessor) assessStores(plan *provision.Plan) error {
 			store.Ownership = jsplan.Adopted
 		}
 		if adopted || known && change.Edited || store.Changing() {
-			target.ObserveConsumers(a.space.Env.Context, store, a.space.session)
+			target.ObserveConsumers(s.Env.Context, store, s.session)
 		}
 		store.Asked = a.statedLimits(change.Next.Shape.Declares(store.Stream))
 		consumers[store.Store] = slice.Map(store.Consumers, func(c assess.Consumer) *jsplan.ConsumerInfo { return c.ConsumerInfo })
 	}
 	a.refuseCrowded(plan, consumers)
-	change.Revertible = a.space.ManagedByApply()
-	err := target.Assess(a.space.Env.Context, a.assessed, change, a.space.session)
-	if a.space.ManagedByApply() {
+	change.Revertible = s.ManagedByApply()
+	err := target.Assess(s.Env.Context, a.assessed, change, s.session)
+	if s.ManagedByApply() {
 		a.leaveHarmToApply(plan)
 	}
 	return err
 }
 
 func (a assessor) refuseCrowded(plan *provision.Plan, consumers map[*jsplan.Store][]*jsplan.ConsumerInfo) {
-	if a.space.Request.CutFrom != "" { // see cutRefusals
+	if a.space.Request.CutFrom != "" { // in a cutover, cutRefusals names the consumers that are in the way
 		return
 	}
 	existing := func(s *jsplan.Store) []*jsplan.ConsumerInfo { return consumers[s] }
@@ -91,7 +93,7 @@ func (a assessor) statedLimits(declared *resources.Stream) (keys []string) {
 	return sorted.Set(keys)
 }
 
-// leaveHarmToApply refuses the harmful steps in a space that apply manages.
+// leaveHarmToApply refuses the steps that would need --force, in a space that "cotalctl apply" manages.
 func (a assessor) leaveHarmToApply(plan *provision.Plan) {
 	for at, harm := range a.assessed.Items {
 		for i, action := range plan.Actions {
@@ -127,7 +129,7 @@ func (a assessor) noteNeeds() {
 	}
 }
 
-// checkLifecycles reports the durables that could be provisioned for no holder.
+// checkLifecycles reports the durables of a lifecycle that the server would reject for every user.
 func (a assessor) checkLifecycles() {
 	for _, l := range a.space.Contract.Lifecycles {
 		for _, d := range l.Durables {
@@ -139,18 +141,19 @@ func (a assessor) checkLifecycles() {
 	}
 }
 
-// auditInvariants reports the invariants that the contract breaks. The space works all the same, as far as nobody needs such a credential.
+// auditInvariants reports the invariants that the contract breaks. They are only notes: the space works, and mint refuses such credentials.
 func (a assessor) auditInvariants() {
-	if len(a.space.Contract.Invariants) == 0 {
+	s := a.space
+	if len(s.Contract.Invariants) == 0 {
 		return
 	}
-	warn := func(text string) { a.assessed.Warn(apply.Note, apply.KindContract, a.space.Contract.Name, text) }
-	report, err := audit.Contract(audit.Config{Contract: a.space.Contract, Topology: a.space.Topology.Name, Space: a.space.Name, Now: a.space.Env.Now(), NoDeputies: true})
+	warn := func(text string) { a.assessed.Warn(apply.Note, apply.KindContract, s.Contract.Name, text) }
+	report, err := audit.Contract(audit.Config{Contract: s.Contract, Topology: s.Topology.Name, Space: s.Name, Now: s.Env.Now(), NoDeputies: true})
 	if err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		warn("not all of it compiles, so mint may fail: " + first)
 	}
-	own := slice.Group(a.space.Contract.Invariants, func(inv *contract.Invariant) string { return inv.Code })
+	own := slice.Group(s.Contract.Invariants, func(inv *contract.Invariant) string { return inv.Code })
 	breaks := func(f audit.Finding) bool { return f.Severity == audit.Error && f.Counts() && own[f.Code] != nil }
 	broken := slice.Filter(cmp.Or(report, &audit.Report{}).Findings, breaks)
 	for _, found := range sorted.Values(slice.Group(broken, func(f audit.Finding) string { return f.Subject })) {
@@ -165,48 +168,46 @@ func (a assessor) auditInvariants() {
 
 // noteReissues counts the credentials of edited profiles that the new version would mint differently.
 func (a assessor) noteReissues(edited []string) error {
-	issued, err := a.space.Dir.Issued(a.space.Name, a.space.Env.Now())
-	if err == nil {
-		issued, err = minted.StillValid(a.space.Dir, a.space.Name, issued)
-	}
+	issued, err := validCredentials(a.space)
 	byProfile := slice.Group(issued, func(i keydir.Issued) string { return i.Profile })
 	old := a.versions.Old.Contract
 	versions := &memo[string, *assess.Version]{}
 	for _, profile := range edited {
-		stale := slice.Filter(byProfile[profile], func(i keydir.Issued) bool {
-			follows := slices.ContainsFunc(a.space.Info.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
-			was, unread := versions.get(i.Contract, func() (*assess.Version, error) { return a.mintedUnder(i.Contract) })
-			return !follows && (unread != nil || a.mintsOtherwise(was, i))
+		outdated := slice.Filter(byProfile[profile], func(i keydir.Issued) bool {
+			scoped := slices.ContainsFunc(a.space.Info.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
+			was, loadErr := versions.get(i.Contract, func() (*assess.Version, error) { return a.mintedUnder(i.Contract) })
+			return !scoped && (loadErr != nil || a.mintsDifferently(was, i))
 		})
-		if len(stale) == 0 || a.space.Contract.Profiles[profile] == nil {
+		if len(outdated) == 0 || a.space.Contract.Profiles[profile] == nil {
 			continue
 		}
-		names := sorted.Set(slice.Map(stale, func(i keydir.Issued) string { return minted.PrintedName(old, i) }))
-		a.assessed.Reissue = append(a.assessed.Reissue, apply.Reissue{Profile: profile, Credentials: len(stale),
+		names := sorted.Set(slice.Map(outdated, func(i keydir.Issued) string { return minted.PrintedName(old, i) }))
+		a.assessed.Reissue = append(a.assessed.Reissue, apply.Reissue{Profile: profile, Credentials: len(outdated),
 			Reason: "a credential keeps what it was minted with, so mint again for " + apply.Names(names)})
 	}
 	return err
 }
 
-// mintedUnder loads the version in the record of a credential. That of an earlier release has none.
+// mintedUnder loads the contract version that a credential's record names. A record from an earlier release names no version.
 func (a assessor) mintedUnder(version string) (*assess.Version, error) {
-	inForce, _ := record.StoredVersion(a.space.Recorded) // readVersions has read it
-	if version == "" || version == inForce {
+	current, _ := record.StoredVersion(a.space.Recorded) // readVersions has reported any error
+	if version == "" || version == current {
 		return a.versions.Old, nil
 	}
-	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(a.space.Recorded, version))
+	was, topology, err := record.Choice{}.Load(record.AtEarlierVersion(a.space.Recorded, version))
 	if err != nil {
 		return nil, err
 	}
-	return assess.NewVersion(was, placed, a.space.Name, a.space.Recorded.Replicas)
+	return assess.NewVersion(was, topology, a.space.Name, a.space.Recorded.Replicas)
 }
 
-func (a assessor) mintsOtherwise(was *assess.Version, i keydir.Issued) bool {
+func (a assessor) mintsDifferently(was *assess.Version, i keydir.Issued) bool {
 	sameTerms := maps.Equal(was.Terms(i.Profile), a.versions.Next.Terms(i.Profile))
-	return !sameTerms || minted.LostBy(was.Contract, a.space.Contract, a.space.Recorded, i) != "" || minted.LostBy(a.space.Contract, was.Contract, a.space.Recorded, i) != ""
+	loses := func(from, to *contract.Contract) bool { return minted.LostBy(from, to, a.space.Recorded, i) != "" }
+	return !sameTerms || loses(was.Contract, a.space.Contract) || loses(a.space.Contract, was.Contract)
 }
 
-// noteScopedUsers names the live subscriptions that end. Only the users of a scoped key follow a contract at once.
+// noteScopedUsers names the live subscriptions that the change will close. Only a scoped key's users get new permissions without a new mint.
 func (a assessor) noteScopedUsers(accountPlan *AccountPlan) error {
 	for _, acc := range slice.Filter(accountPlan.Accounts, func(acc AccountState) bool { return acc.Stored != nil }) {
 		scopes := map[string]jwtplan.Rescoped{}
@@ -221,4 +222,48 @@ func (a assessor) noteScopedUsers(accountPlan *AccountPlan) error {
 		a.assessed.Add(assess.Subscriptions(a.space.AccountLabel(acc.Name), clients, unseen)...)
 	}
 	return nil
+}
+
+// checkConsumers reports the consumers that deliver more than the contract grants. A server checks a filter only when the consumer is created or
+// updated, so even a new credential would get those messages. "cotalctl apply" does this check for the spaces that it manages.
+func (a assessor) checkConsumers(plan *provision.Plan) error {
+	s := a.space
+	if !s.Provisioned() || s.ManagedByApply() || s.Request.CutFrom != "" {
+		return nil
+	}
+	shape, err := resources.Declare(s.Contract, s.Topology, s.Name, s.Info.Replicas)
+	if err != nil {
+		return err
+	}
+	for _, store := range target.StoresOf(plan, shape) {
+		if store.Actual == nil || !shape.NamesConsumers(store.Account, store.Stream) {
+			continue
+		}
+		target.ObserveConsumers(s.Env.Context, store, s.session)
+		if !store.ConsumersKnown {
+			a.assessed.Warn(apply.Unmet, apply.KindStream, store.Label, "its consumers cannot be checked, because not all of them have answered")
+		}
+		for _, c := range store.Consumers {
+			if part := shape.BeyondRows(resources.Existing{Account: store.Account, Stream: store.Next(), Config: c.Config}); part != "" {
+				a.assessed.Warn(apply.Unmet, apply.KindConsumer, store.Label+"/"+c.Name,
+					"this consumer still delivers "+string(part)+", which is more than the contract grants")
+			}
+		}
+	}
+	return nil
+}
+
+// verifyConsumers fails if [assessor.checkConsumers] has found anything.
+func verifyConsumers(assessed *apply.Plan) error {
+	unmet := slice.Filter(assessed.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet })
+	if len(unmet) == 0 {
+		return nil
+	}
+	hint := "let the consumer's client set the new filter; or delete the consumer (cotalctl explain cluster#repairs), " +
+		"which loses its position, and provision its principal or endpoint again"
+	if unmet[0].Kind == apply.KindStream {
+		hint = "cotalctl doctor shows which consumers do not answer; run this again when they do"
+	}
+	names := apply.Names(assessed.With(apply.Unmet))
+	return exit.Refused(fmt.Errorf("the contract is provisioned, but it is not known to be enforced for %s", names), hint)
 }

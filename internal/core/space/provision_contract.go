@@ -20,11 +20,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// schemaLine is what matrix export puts before each file.
+// schemaLine matches the comment that "cotalctl matrix export" puts at the top of each file.
 var schemaLine = lazy.Regexp(`\A# yaml-language-server: .*\n`)
 
-// contractActions shows how the contract that is being provisioned differs from the stored one, and which credentials keep what it no longer
-// grants.
+// contractActions returns plan lines for the differences from the stored contract, and for the credentials that become overprivileged.
 func contractActions(s *Space) ([]provision.Action, error) {
 	stored, err := record.StoredVersion(s.Recorded)
 	if err != nil || s.Version == "" && stored == "" {
@@ -50,7 +49,7 @@ func contractActions(s *Space) ([]provision.Action, error) {
 				changed.Diff = append(changed.Diff, name+": changed")
 			}
 		}
-		changed.Diff = append(changed.Diff, leftBehind(s, stored)...)
+		changed.Diff = append(changed.Diff, unusedStoreLines(s, stored)...)
 		actions = append(actions, changed)
 	}
 	all, err := minted.OverprivilegedUnder(s.Dir, s.Recorded, s.Contract, next, s.Env.Now())
@@ -62,29 +61,37 @@ func contractActions(s *Space) ([]provision.Action, error) {
 		Diff: append(lines, "to end them now: "+minted.RevokeCommand(s.Name))}), err
 }
 
-// leftBehind returns a line of the plan for each store that only an earlier version declares.
-func leftBehind(s *Space, version string) []string {
-	was, placed, err := record.Choice{}.Load(record.AtEarlierVersion(s.Recorded, version))
+// unusedStoreLines returns a line of the plan for each store that only an earlier version declares.
+func unusedStoreLines(s *Space, version string) []string {
+	was, topology, err := record.Choice{}.Load(record.AtEarlierVersion(s.Recorded, version))
 	if err != nil {
-		return nil // the outdated credentials say that it cannot be read
+		return nil // the plan's lines on overprivileged credentials report that this version cannot be read
 	}
-	return slice.Map(s.StrandedStores(was, placed), func(store string) string { return "no longer uses the " + store + ", which keeps its messages" })
+	return slice.Map(s.StrandedStores(was, topology), func(store string) string {
+		return "no longer uses the " + store + ", which keeps its messages"
+	})
 }
 
-// noteUnversioned says that the credentials of an earlier release cannot be compared with the contract that is stored first.
+// noteUnversioned prints a note when a space stores its first contract version. Credentials from an earlier release cannot be compared with it.
 func noteUnversioned(s *Space) error {
 	if !s.Provisioned() {
 		return nil
 	}
-	issued, err := s.Dir.Issued(s.Name, s.Env.Now())
-	if err == nil {
-		issued, err = minted.StillValid(s.Dir, s.Name, issued)
-	}
+	issued, err := validCredentials(s)
 	if len(issued) > 0 {
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s of an earlier release will count as minted under this contract; cotalctl audit finds "+
 			"the files that have more\n", textfmt.Count(len(issued), "valid credential"))
 	}
 	return err
+}
+
+// validCredentials returns the space's recorded credentials that have neither expired nor been revoked.
+func validCredentials(s *Space) ([]keydir.Issued, error) {
+	issued, err := s.Dir.Issued(s.Name, s.Env.Now())
+	if err != nil {
+		return issued, err
+	}
+	return minted.StillValid(s.Dir, s.Name, issued)
 }
 
 // nextVersion returns the version that is being provisioned, and its files.
@@ -113,27 +120,27 @@ func storeContract(s *Space, before string) error {
 	return keydir.StoreContract(s.Dir, s.Name, version, texts, s.Env.Now())
 }
 
-// Source is where a contract that is being provisioned was read.
+// Source describes the folder or the policy file that the contract being provisioned was read from.
 type Source struct {
 	Records target.State
 	Name    string
 	Path    string
 	Texts   map[string][]byte // the files of a folder
 	Policy  []byte            // or the text of a policy
-	InForce bool
+	InForce bool              // this version is the one that is already provisioned
 }
 
-// DiffersFromStored is false if the files of the contract differ from those in force only in comments and layout.
+// DiffersFromStored reports whether the contract's files differ from the stored version in more than comments and layout.
 func DiffersFromStored(s *Space) bool {
 	stored, err := record.StoredVersion(s.Recorded)
 	if err != nil || stored == "" {
 		return true
 	}
-	was, _ := record.ContractFiles(record.AtEarlierVersion(s.Recorded, stored).Contract) // without them it differs
+	was, _ := record.ContractFiles(record.AtEarlierVersion(s.Recorded, stored).Contract) // files that cannot be read count as different
 	return !maps.EqualFunc(was, s.texts, source.SaysTheSame)
 }
 
-// SourceOf returns nil for a contract that is built in, or that only the directory has.
+// SourceOf returns the source of the space's contract. It is nil for a built-in contract, and for a contract that only the directory has.
 func SourceOf(s *Space) *Source {
 	info, err := os.Stat(s.Info.Contract)
 	if s.Version == "" || err != nil {

@@ -119,8 +119,8 @@ func planDirectory(s *Space) ([]provision.Action, *SystemEdit, error) {
 	if sourceMissing && !s.Request.Shared {
 		return nil, nil, record.ErrContractMoved(s.Recorded)
 	} else if sourceMissing {
-		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s is not there, so the space keeps its contract as it is; --contract names the one in this clone\n",
-			s.Info.Contract)
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s is not there, so the space keeps its contract as it is; "+
+			"--contract names the one in this clone\n", s.Info.Contract)
 	}
 	return slices.Concat(moved, system.Actions, changed, sharesActions(s)), system, nil
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// wantedSpace is a request of provision space with the contract that it has loaded. Its methods derive the new space.yaml.
+// wantedSpace holds a request of "provision space" and the contract that was loaded for it. Its methods derive the new space.yaml.
 type wantedSpace struct {
 	record.Loaded
 	Env     *Env
@@ -30,7 +30,7 @@ func (s wantedSpace) nextRecord(old record.Record) (keydir.SpaceInfo, error) {
 	var err error
 	if record.ManagedByApply(old) {
 		info.Contract = old.Contract
-	} else if info.Contract, err = lastingName(cmp.Or(s.Request.Contract, old.Contract, s.Request.Default)); err != nil {
+	} else if info.Contract, err = recordedName(cmp.Or(s.Request.Contract, old.Contract, s.Request.Default)); err != nil {
 		return info, err
 	}
 	if info.Contract != s.Contract.Name {
@@ -65,22 +65,24 @@ func (s wantedSpace) nextRecord(old record.Record) (keydir.SpaceInfo, error) {
 		}
 		value := cmp.Or(given, was, choice.Default)
 		if _, ok := choice.Values[value]; !ok {
-			return info, exit.Usage(fmt.Errorf("--%s must be one of %s, not %q", choice.Name, strings.Join(sorted.Keys(choice.Values), ", "), value), "")
+			return info, exit.Usage(fmt.Errorf("--%s must be one of %s, not %q",
+				choice.Name, strings.Join(sorted.Keys(choice.Values), ", "), value), "")
 		}
 		info.Settings[choice.Name] = value
 	}
 	return info, nil
 }
 
+// WriteRecord writes s.Info to space.yaml.
 func (s *Space) WriteRecord() error {
-	return s.Update(func(accounts.Locked) error { // a revocation must see an Away mark, or be seen by the move
+	return s.Update(func(accounts.Locked) error { // a revocation must see the migration, or the move must see the revocation
 		_, err := s.Dir.WriteSpace(s.Name, s.Info)
 		return err
 	})
 }
 
-// sameContract refuses to switch a space to a contract of another name, which would strand its profiles and resources. A new edition, an
-// overlay, a declared successor or predecessor, or a new path is allowed. The old path may be gone, so it is read only if the record has no name.
+// sameContract refuses to switch a space to a contract of another name, which would strand its profiles and resources. It allows a new edition, an
+// overlay, a declared successor or predecessor, and a new path. The old path may be gone, so it is read only if the record has no name.
 func (s wantedSpace) sameContract(old record.Record) error {
 	if old.Contract == "" || s.Request.Contract == "" {
 		return nil
@@ -89,7 +91,8 @@ func (s wantedSpace) sameContract(old record.Record) error {
 	if was == "" { // recorded without a name, by an older release
 		c, err := record.ContractOf(old)
 		if err != nil {
-			return exit.Failed(err, "the record lacks the contract's name: put the contract back at that path once, or write its new path into the record")
+			return exit.Failed(err,
+				"the record lacks the contract's name: put the contract back at that path once, or write its new path into the record")
 		}
 		was = c.Name
 	}
@@ -97,13 +100,13 @@ func (s wantedSpace) sameContract(old record.Record) error {
 	if was == s.Contract.Name || extended {
 		return nil
 	}
-	before, placed, _, err := LoadProvisioned(s.Env, record.Choice{}, old)
+	before, topology, _, err := LoadProvisioned(s.Env, record.Choice{}, old)
 	succeeds := slices.Contains(s.Contract.Succeeds, was)
 	switch {
 	case succeeds && err != nil:
 		return err
 	case succeeds, err == nil && slices.Contains(before.Succeeds, s.Contract.Name):
-		return s.keepsStores(before, placed)
+		return s.keepsStores(before, topology)
 	}
 	hint := "a space keeps its contract: provision another space, or write succeeds: [" + was + "] in the contract.yaml of a compatible version"
 	if cut := s.Contract.Cutover; cut != nil && cut.From == was {
@@ -113,8 +116,8 @@ func (s wantedSpace) sameContract(old record.Record) error {
 }
 
 // keepsStores refuses a successor of the space's contract that would strand the messages of a store.
-func (s wantedSpace) keepsStores(was *contract.Contract, placed *contract.Topology) error {
-	stranded := s.StrandedStores(was, placed)
+func (s wantedSpace) keepsStores(was *contract.Contract, topology *contract.Topology) error {
+	stranded := s.StrandedStores(was, topology)
 	if len(stranded) == 0 {
 		return nil
 	}
@@ -122,8 +125,8 @@ func (s wantedSpace) keepsStores(was *contract.Contract, placed *contract.Topolo
 		"keep each store's name and account, or provision another space")
 }
 
-// lastingName returns an embedded contract's name or an absolute path, so that the record works from any working directory.
-func lastingName(name string) (string, error) {
+// recordedName returns a built-in contract's name or an absolute path, so that the record works from any working directory.
+func recordedName(name string) (string, error) {
 	if slices.Contains(matrix.EmbeddedNames(), name) {
 		return name, nil
 	}

@@ -22,22 +22,23 @@ func refuseShortRetention(s record.Loaded, plan *provision.Plan, now time.Time) 
 		if inv.Severity != "error" || !inv.In(s.Topology.Name) {
 			continue
 		}
-		floors := map[string]any{}
+		minimums := map[string]any{}
 		if inv.MinAge > 0 {
-			floors["max_age"] = int64(inv.MinAge)
+			minimums["max_age"] = int64(inv.MinAge)
 		}
-		maps.Copy(floors, inv.Settings)
+		maps.Copy(minimums, inv.Settings)
 		for _, id := range inv.On {
 			waived := slices.ContainsFunc(s.Contract.Waivers, func(w *contract.Waiver) bool {
 				return w.Code == inv.Code && w.About == id && !w.Expired(now)
 			})
-			for _, key := range sorted.Keys(floors) {
-				required, stated := floors[key].(int64)
+			for _, key := range sorted.Keys(minimums) {
+				required, stated := minimums[key].(int64)
 				limit, _ := s.Contract.Resources[id].Config[key].(int64)
 				if !stated || !jsmodel.Stream.Of(key).Drops || !keepsLess(limit, required) || waived {
 					continue
 				}
-				why := fmt.Sprintf("%s would drop messages that invariant %s (%s) keeps: change the invariant too, if that is intended", key, inv.Code, inv.Pos)
+				why := fmt.Sprintf("%s would drop messages that invariant %s (%s) keeps: change the invariant too, if that is intended",
+					key, inv.Code, inv.Pos)
 				if err := refuseUpdate(s, plan, id, key, why); err != nil {
 					return err
 				}
@@ -47,6 +48,7 @@ func refuseShortRetention(s record.Loaded, plan *provision.Plan, now time.Time) 
 	return nil
 }
 
+// keepsLess reports whether limit is stricter than another limit. Zero or less means no limit.
 func keepsLess(limit, than int64) bool { return limit > 0 && (than <= 0 || limit < than) }
 
 // refuseUpdate refuses the action that lowers a limit of a store, if the plan has one.

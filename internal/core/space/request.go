@@ -20,11 +20,11 @@ type Request struct {
 	Settings map[string]string // values for the contract's settings, by name
 	Replicas int               // 0 means the recorded number, or 1
 	Limits   keydir.Limits     // zero fields default to the record, then to the contract
-	Shares   *bool             // nil keeps what the space has; a new one has them
+	Shares   *bool             // whether the plane stops one sender from filling a stream; nil keeps the setting, which is on in a new space
 	Server   string            // URLs; "": the broker that runs on the directory, or else an embedded one
 	Timeout  time.Duration     // longest wait for a server
 	Options  []nats.Option     // added to every connection
-	Creds    string            // system credential for pushing claims; "": the directory's
+	Creds    string            // system credential for pushing account JWTs; "" means the directory's credential
 	PlanOnly bool              // nothing may change, not even the directory
 	Offline  bool              // change only the directory, although it has external servers
 	Fit      *FitRequest       // if set, the doctor runs first
@@ -32,8 +32,8 @@ type Request struct {
 	Unread   bool              // continue even if the contract fails to load
 	Patient  bool              // wait for a cluster that is forming, whatever the purpose
 	Shared   bool              // the directory is a shared state, so the path of its contract may be that of another machine
-	Detached bool              // another run may be changing the directory elsewhere, so a revocation is only added beside its records
-	Away     bool              // continue even if the space is away
+	Detached bool              // push only: a run elsewhere may be changing the records, so a revocation is stored beside them
+	Away     bool              // continue even if the space is migrating: moved, being moved or being restored
 
 	// Deprecated: the [Purpose] decides this.
 	Streams, Restart bool
@@ -42,7 +42,7 @@ type Request struct {
 	AskPlane func(values map[string]any) error
 
 	operator          *Operator     // see [Under]
-	stated            census.Stated // see [On]; Fit takes precedence
+	stated            census.Stated // the servers that the user expects, see [On]; Fit takes precedence
 	forget, ownLogins []string      // see [target.Request]
 }
 
@@ -67,7 +67,7 @@ func OfTarget(dir string, req target.Request) (*Env, Request) {
 		ownLogins: req.OwnLogins}
 }
 
-// Under returns a request that provisions under an operator. o may be nil, for the directory's own.
+// Under returns a request that provisions under an external operator. A nil o means the operator that the directory already has.
 func Under(o *Operator, req Request) Request {
 	req.operator = o
 	return req

@@ -72,15 +72,15 @@ func checkScoped(s record.Loaded, k keydir.ScopedKey, pos map[string]problem.Pos
 }
 
 func planScopedKey(s *Space, next keydir.ScopedKey) (*Change, error) {
-	old, had := s.Info.ScopedKey(next.Name)
-	if had && (old.Profile != next.Profile || old.Account != next.Account) {
-		return nil, exit.Refused(fmt.Errorf("scoped key %s cannot have profile %s in account %s: it has %s in %s", next.Name, next.Profile, next.Account,
-			old.Profile, old.Account),
+	old, exists := s.Info.ScopedKey(next.Name)
+	if exists && (old.Profile != next.Profile || old.Account != next.Account) {
+		return nil, exit.Refused(fmt.Errorf("scoped key %s cannot have profile %s in account %s: it has %s in %s",
+			next.Name, next.Profile, next.Account, old.Profile, old.Account),
 			"name another key, or remove this one: cotalctl deprovision scoped "+next.Name)
 	}
 	edit := AccountEdit{onlyScoped: next.Name, Keep: true}
-	keep := func() error { return nil }
-	made := provision.None
+	storeSeed := func() error { return nil }
+	keyAction := provision.None
 	if usable, err := s.HasSeedOf(old); err != nil {
 		return nil, err
 	} else if usable {
@@ -90,14 +90,14 @@ func planScopedKey(s *Space, next keydir.ScopedKey) (*Change, error) {
 		if err != nil {
 			return nil, err
 		}
-		if had {
+		if exists {
 			edit.Dropped = []string{old.Key} // the old key's seed was lost, or a killed run never stored it
 		}
-		next.Key, made = public, provision.Create
-		keep = func() error { return s.Dir.KeepSigningKey(key) }
+		next.Key, keyAction = public, provision.Create
+		storeSeed = func() error { return s.Dir.KeepSigningKey(key) }
 	}
 	s.Info = s.Info.WithScoped(next.Name, &next)
-	return planScopedEdit(s, edit, next, made, keep)
+	return planScopedEdit(s, edit, next, keyAction, storeSeed)
 }
 
 // planScopedEdit plans to bring the account of a scoped key in line with s.Info. keyAction says what happens to the key, and updateSeed
@@ -131,7 +131,7 @@ func planScopedEdit(s *Space, edit AccountEdit, k keydir.ScopedKey, keyAction st
 	}
 	push := NewAccountPlan(s, acc).Sync
 	steps := []func() error{s.WriteRecord, updateSeed, push}
-	if keyAction == provision.Delete { // a killed removal can be repeated, and without its seed apply does not bring the key back
+	if keyAction == provision.Delete { // in this order a killed removal can be repeated, and apply cannot restore a key without a seed
 		steps = []func() error{updateSeed, push, s.WriteRecord}
 	}
 	plan := NewPlan(s.Name, account, key)
@@ -160,19 +160,19 @@ func DeprovisionScoped(s *Space, name string) (*Change, error) {
 // scopeDiff returns plan lines for the permissions that a template gains and loses, and says if its users will be disconnected.
 func scopeDiff(claims *jwt.AccountClaims, next *jwt.UserScope) []string {
 	var was jwt.Permissions
-	held := false
+	existed := false
 	if scope, _ := claims.SigningKeys.GetScope(next.Key); scope != nil {
 		if us, ok := scope.(*jwt.UserScope); ok {
-			was, held = us.Template.Permissions, true
+			was, existed = us.Template.Permissions, true
 		}
 	}
 	out := []string{}
-	is := next.Template.Permissions
+	now := next.Template.Permissions
 	for _, l := range []struct {
 		name     string
 		was, now jwt.StringList
-	}{{"pub.allow", was.Pub.Allow, is.Pub.Allow}, {"pub.deny", was.Pub.Deny, is.Pub.Deny},
-		{"sub.allow", was.Sub.Allow, is.Sub.Allow}, {"sub.deny", was.Sub.Deny, is.Sub.Deny}} {
+	}{{"pub.allow", was.Pub.Allow, now.Pub.Allow}, {"pub.deny", was.Pub.Deny, now.Pub.Deny},
+		{"sub.allow", was.Sub.Allow, now.Sub.Allow}, {"sub.deny", was.Sub.Deny, now.Sub.Deny}} {
 		for _, e := range l.now {
 			if !l.was.Contains(e) {
 				out = append(out, l.name+": + "+e)
@@ -184,7 +184,7 @@ func scopeDiff(claims *jwt.AccountClaims, next *jwt.UserScope) []string {
 			}
 		}
 	}
-	if held && len(out) > 0 {
+	if existed && len(out) > 0 {
 		out = append(out, "the users of the key are disconnected")
 	}
 	return out

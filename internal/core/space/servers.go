@@ -18,12 +18,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/brokers"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
 
-// Servers is a command's way to the servers of its directory. Before [Space.Attach] it leads nowhere.
+// Servers holds a command's connections to the servers of its directory. It is unusable until [Space.Attach] has run.
 type Servers struct {
 	*Dialer
 	traits
@@ -33,15 +35,15 @@ type Servers struct {
 
 	Broker   *embedded.Server // nil unless it runs in this process
 	NoServer bool             // no broker runs, and another command has the directory's stores
-	Home     accounts.Link    // to the named broker; its connections are made on demand
-	Set      *brokers.Set     // nil until the named broker is counted, and if it cannot be
+	Home     accounts.Link    // the link to the broker that the command addresses first; it connects on demand
+	Set      *brokers.Set     // all linked brokers; nil until Home's servers are counted, and if they cannot be counted
 
-	own      *keydir.Running     // the broker that runs on the directory, if the command goes to it
+	own      *keydir.Running     // the broker that runs on the directory, if the command uses that broker
 	compared bool                // see [condition.Facts]
-	searched bool                // the other brokers are linked too
-	said     []string            // see say
+	searched bool                // Servers.search has looked for the other brokers
+	said     []string            // the texts that [Servers.Say] has printed
 	Fitness  *Fitness            // nil if the doctor did not run
-	Result   accounts.PushResult // of the last convergence
+	Result   accounts.PushResult // the result of the last push
 }
 
 // Say prints a note or a warning once.
@@ -52,16 +54,16 @@ func (v *Servers) Say(text string) {
 	}
 }
 
-// External reports whether the command reaches servers that run outside of it.
+// External reports whether the command uses servers that run outside this process.
 func (v *Servers) External() bool { return v.Broker == nil && !v.NoServer }
 
-// Start finds the broker: the named server, the one that runs on the directory, else an embedded one.
+// Start finds the broker: the named server, or else the broker that runs on the directory, or else a new embedded broker.
 func (v *Servers) Start() error {
 	switch b := v.Env.batch; {
-	case b.holds():
+	case b.hasBroker():
 		v.use(b.broker)
 	case v.url != "":
-	case !v.Dir.Locked(): // a revocation beside another command
+	case !v.Dir.Locked(): // this is a revocation, and another command may have the lock
 		running := v.Dir.Serving(v.Env.Context)
 		v.NoServer = running == nil
 		if v.NoServer {
@@ -77,7 +79,7 @@ func (v *Servers) Start() error {
 	if v.noWait {
 		v.preferAnswering()
 	}
-	// An embedded broker stands in for the directory's servers only if it has no others, which would refuse the new credentials.
+	// Renew through an embedded broker only if the directory has no other servers, because those would refuse the new credentials.
 	if remote, err := v.Dir.Servers(); v.Broker == nil || err == nil && len(remote) == 0 {
 		v.renewal().ifDue()
 	}
@@ -107,6 +109,7 @@ func (v *Servers) use(broker *embedded.Server) {
 	v.url = broker.ClientURL()
 }
 
+// Close closes the connections, and stops the embedded broker unless a batch owns it.
 func (v *Servers) Close() {
 	v.Home.Close()
 	v.Set.Close()
@@ -172,8 +175,7 @@ func (v *Servers) Examined() []string {
 	return slice.Map(cmp.Or(v.Fitness, &Fitness{}).servers, func(s doctor.ReportServer) string { return s.Name })
 }
 
-// Reached returns the names of the external servers that enforce the accounts. For a command that changes no account, they are those that it
-// worked with.
+// Reached names the external servers that enforce the accounts or, if the command changes no account, the servers that it has used.
 func (v *Servers) Reached() []string {
 	switch {
 	case !v.External() || v.Dialer == nil:
@@ -186,7 +188,42 @@ func (v *Servers) Reached() []string {
 	return sorted.Set(v.Examined(), sorted.Values(v.connected)) // without the doctor, only directly connected servers are known
 }
 
-// MemberURLs returns the named URLs, without those of servers that have logins of their own.
+// MemberURLs returns the named URLs, except the URLs of foreign servers, which admit no user of this operator.
 func (v *Servers) MemberURLs() []string {
 	return slices.DeleteFunc(strings.Split(v.url, ","), func(url string) bool { return v.Set != nil && v.Set.IsStranger(url) })
+}
+
+// ConnectedUsers returns the users that are connected to an account. An embedded broker has none.
+func ConnectedUsers(s *Space, acc *keydir.Account) ([]keydir.Issued, error) {
+	if s.Servers.Broker != nil {
+		return nil, nil
+	}
+	if err := s.Servers.LinkAll(); err != nil {
+		return nil, err
+	}
+	users, err := s.Servers.Set.LiveUsers(s.Env.Context, acc.Public)
+	if _, ok := errors.AsType[*provision.DeniedError](err); ok {
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: profile %s may not ask who is connected to account %s: only recorded credentials are checked\n",
+			s.Contract.Roles[contract.RoleDoctor], acc.Name)
+		return nil, nil
+	}
+	if err != nil {
+		return nil, connect.Explained("list the connected users", err)
+	}
+	out := make([]keydir.Issued, len(users))
+	for i, u := range users {
+		out[i] = keydir.Issued{User: u.User, Account: acc.Public, Issuer: u.Issuer, Profile: u.Name, Tags: u.Tags, IssuedAt: u.IssuedAt,
+			Expires: cmp.Or(u.Expires, credential.Never), Fetched: strings.HasSuffix(u.Client, SelfRenewing)}
+	}
+	return out, nil
+}
+
+// ReadAccounts returns the JWTs that the servers have for some accounts, by public key. It connects in the doctor role.
+func (d *Dialer) ReadAccounts(keys []string) (map[string][]string, error) {
+	nc, err := d.Doctor("")
+	if err != nil {
+		return nil, err
+	}
+	defer nc.Close()
+	return accounts.ReadAll(d.Env.Context, nc, d.Env.Now, keys)
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// link connects the writer to the servers of the named broker that answer at once.
+// link connects the account writer to the first broker (v.Home). It does not wait for servers that are slow to answer.
 func (v *Servers) link() error {
 	switch {
 	case v.writer.Links != nil || v.NoServer:
@@ -41,16 +41,16 @@ func (v *Servers) link() error {
 	if err = v.connectDoctor(); err == nil {
 		v.Set, err = brokers.Open(v.Env.Context, config, &v.Home)
 	}
-	excused := config.Roll.Stated.Skip || record.RequireRole(v.contract, contract.RoleDoctor) != nil
+	mayStayUncounted := config.Roll.Stated.Skip || record.RequireRole(v.contract, contract.RoleDoctor) != nil
 	switch {
 	case err == nil:
 		if err := v.checkCounted(&v.Home); err != nil {
 			return err
 		}
 		v.writer.Links = v.Set.Links()
-	case v.strict || !excused:
+	case v.strict || !mayStayUncounted:
 		return err
-	default: // only the resolvers' answers are the proof
+	default: // the servers cannot be counted, so only the resolvers' answers confirm a push
 		if v.Home.Doctor != nil {
 			v.Home.Doctor.Close()
 			v.Home.Doctor = nil
@@ -60,13 +60,13 @@ func (v *Servers) link() error {
 	return nil
 }
 
-// KnownBrokers returns where a directory looks for its servers, and which it expects.
+// KnownBrokers returns the addresses at which a directory looks for its servers, and the servers that it expects.
 func KnownBrokers(d *keydir.Dir, req Request) (brokers.Config, error) {
 	known, err := keydir.KnownTo(d)
 	forget(&known, req.forget...)
-	roll := census.Roll{Memory: known.Declare(req.ownLogins...), Stated: req.stated, Lag: census.ResolverLag, Forgets: req.forgetCommand,
+	expected := census.Roll{Memory: known.Declare(req.ownLogins...), Stated: req.stated, Lag: census.ResolverLag, Forgets: req.forgetCommand,
 		Exempts: func(leaf string) string { return req.forgetCommand(leaf) + " --own-logins" }}
-	return brokers.Config{Roll: roll, Recorded: slice.Map(known.Servers, func(s keydir.Server) string { return s.Address })}, err
+	return brokers.Config{Roll: expected, Recorded: slice.Map(known.Servers, func(s keydir.Server) string { return s.Address })}, err
 }
 
 func (v *Servers) config() (brokers.Config, error) {
@@ -103,7 +103,8 @@ func (v *Servers) linkTo(url string) (l *accounts.Link, err error) {
 	return l, err
 }
 
-// checkCounted refuses servers on which a change would go wrong. An untrusted key stops a revocation only after it is recorded.
+// checkCounted refuses servers that do not trust the directory's operator key, and for a strict purpose also servers whose clock is off. A
+// revocation skips the check of the key here, so that the revocation is recorded before its push fails.
 func (v *Servers) checkCounted(l *accounts.Link) error {
 	c := l.Census
 	for _, s := range c.Members() {
@@ -125,7 +126,7 @@ func (v *Servers) learnKeys(operators []*jwt.OperatorClaims) error {
 		return nil
 	}
 	err := v.writer.Update(v.Env.Context, func(accounts.Locked) error {
-		learn() // the lock may have read the directory again
+		learn() // taking the lock may have reloaded the directory
 		return keydir.KeepKeys(v.Dir)
 	})
 	if v.noWait && errors.Is(err, keydir.ErrLocked) {
@@ -135,10 +136,10 @@ func (v *Servers) learnKeys(operators []*jwt.OperatorClaims) error {
 	return err
 }
 
-// LinkAll is link for every broker of the directory that runs. It waits for servers that may still answer.
+// LinkAll connects the account writer to every running broker of the directory. It waits for servers that may still answer.
 func (v *Servers) LinkAll() error { return v.search(nil, nil) }
 
-// search is linkAll with the callbacks of a [brokers.Search].
+// search implements [Servers.LinkAll]. found and waiting are the callbacks of a [brokers.Search], and may be nil.
 func (v *Servers) search(found func() error, waiting func(error)) error {
 	if err := v.link(); err != nil || v.searched || v.Set == nil {
 		return err
@@ -169,7 +170,7 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 	return v.Set.Complete(v.Env.Context, o)
 }
 
-// Missed returns why some server may lack the accounts, or nil if each is accounted for.
+// Missed returns why some server may lack the accounts, or nil if every server is accounted for.
 func (v *Servers) Missed() error {
 	if v.Set == nil {
 		return v.Result.Lost
@@ -181,7 +182,7 @@ func (v *Servers) Missed() error {
 	for _, note := range coverage.Notes {
 		v.Say("note: " + note)
 	}
-	if len(coverage.Gaps) > 0 && !v.Req.PlanOnly { // the next run must miss a leaf node even if that has left by then
+	if len(coverage.Gaps) > 0 && !v.Req.PlanOnly { // the next run must report a missing leaf node even if it has left by then
 		_ = v.remember("") // this run fails anyway
 	}
 	return cmp.Or(coverage.Err(), v.Result.Lost)
@@ -190,9 +191,9 @@ func (v *Servers) Missed() error {
 // MissedServers returns why some servers may have been missed, or nil if all are known to have answered.
 func (s *Space) MissedServers() error { return s.Servers.Missed() }
 
-// OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It describes their outdated accounts, and
-// returns the findings about their issuers.
-// err says which servers could not be asked, or is [ErrPinned]. linked says whether the named broker has leaf nodes, a hub or gateways.
+// OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It returns a line for each account that was not
+// pushed to them, and the findings about their issuers. err says which servers could not be asked, or is [ErrPinned]. linked says whether the named
+// broker has leaf nodes, a hub or gateways.
 func OthersBehind(env *Env, req Request, linked bool) (lines []string, issuers []issuer.Finding, err error) {
 	d, err := keydir.OpenRecords(req.Dir)
 	if err != nil {
@@ -211,14 +212,14 @@ func OthersBehind(env *Env, req Request, linked bool) (lines []string, issuers [
 	if err := s.Servers.LinkAll(); err != nil || s.Servers.Set == nil {
 		return nil, nil, err
 	}
-	lines, err = s.Servers.behind()
-	issuers, unseen := s.Servers.issuersBeyond()
+	lines, err = s.Servers.notPushedLines()
+	issuers, issuersErr := s.Servers.issuersOfAllBrokers()
 	coverage := s.Servers.Set.Roll().Call()
-	coverage.Gaps = slice.Filter(coverage.Gaps, func(g census.Gap) bool { return g.Kind != census.Silent }) // those are D001's
-	return lines, issuers, cmp.Or(err, unseen, coverage.Err())
+	coverage.Gaps = slice.Filter(coverage.Gaps, func(g census.Gap) bool { return g.Kind != census.Silent }) // check D001 reports silent servers
+	return lines, issuers, cmp.Or(err, issuersErr, coverage.Err())
 }
 
-func (v *Servers) behind() (lines []string, err error) {
+func (v *Servers) notPushedLines() (lines []string, err error) {
 	own, err := v.writer.InOrder()
 	if err != nil {
 		return nil, err
@@ -232,11 +233,11 @@ func (v *Servers) behind() (lines []string, err error) {
 	for _, l := range v.Set.Links()[1:] {
 		names := strings.Join(sorted.Set(sorted.Values(l.Servers)), ", ")
 		for _, a := range own {
-			held, err := l.Read(v.Env.Context, a.Public)
+			serverJWTs, err := l.Read(v.Env.Context, a.Public)
 			if err != nil {
 				return lines, err
 			}
-			if !held.Only(a.JWT) {
+			if !serverJWTs.Only(a.JWT) {
 				lines = append(lines, fmt.Sprintf("%s does not have the directory's JWT of account %s", names, a.Name))
 			}
 		}

@@ -4,18 +4,22 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
 // JWTsOf returns the distinct JWTs that the servers have for an account. See [accounts.Writer.ServerJWTs].
 func (v *Servers) JWTsOf(account string) ([]string, error) {
 	link := v.LinkAll
-	if v.noWait { // the other brokers must not hold it up
+	if v.noWait { // the other brokers must not delay a revocation
 		link = v.link
 	}
 	if err := link(); err != nil {
@@ -24,7 +28,7 @@ func (v *Servers) JWTsOf(account string) ([]string, error) {
 	return v.writer.ServerJWTs(v.Env.Context, account)
 }
 
-// PushAndVerify returns once every server that answers enforces all accounts of the space. It fails if the directory is out of date.
+// PushAndVerify returns once every server that answers enforces all accounts of the space. It fails if this copy of the directory is superseded.
 func (v *Servers) PushAndVerify() error {
 	if err := target.InTurn(v.LinkAll, v.PushToLinked); err != nil {
 		return err
@@ -32,7 +36,7 @@ func (v *Servers) PushAndVerify() error {
 	return v.Result.Superseded
 }
 
-// PushToLinked brings the accounts into force on the servers that are linked.
+// PushToLinked pushes the accounts to the servers that are linked so far, and verifies that these servers enforce them.
 func (v *Servers) PushToLinked() (err error) {
 	if v.Result, err = v.writer.PushAndVerify(v.Env.Context); err != nil {
 		return v.WithRemedy(err)
@@ -43,7 +47,7 @@ func (v *Servers) PushToLinked() (err error) {
 	return nil
 }
 
-// pushAndVerifySystem is converge for the system account alone.
+// pushAndVerifySystem is like [Servers.PushAndVerify], for the system account only.
 func (v *Servers) pushAndVerifySystem() (err error) {
 	if err = v.LinkAll(); err == nil {
 		v.Result, err = v.writer.PushAndVerifySystem(v.Env.Context)
@@ -51,7 +55,7 @@ func (v *Servers) pushAndVerifySystem() (err error) {
 	return v.WithRemedy(err)
 }
 
-// WithRemedy adds a hint to the error of servers that take no push.
+// WithRemedy adds a hint to the error if the servers did not accept a push.
 func (v *Servers) WithRemedy(err error) error {
 	preload := fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Arg(v.Req.Dir))
 	switch {
@@ -103,4 +107,37 @@ func (s *Space) copyOf() *record.Copy {
 		c.Skip = s.Name
 	}
 	return c
+}
+
+// AwaitOwnBroker waits for a broker that is starting or frozen on the directory, and connects to it. A revocation calls it, because that broker has
+// loaded the accounts without the revocation, and needs a push.
+func (v *Servers) AwaitOwnBroker() error {
+	ctx := v.Env.Context
+	if !v.NoServer || !keydir.Awaited(ctx, v.Dir) {
+		return nil
+	}
+	limit := time.Until(v.began.Add(v.Req.Timeout))
+	defer retry.Announce(ctx, "the broker of "+show.Path(v.Req.Dir)+" to answer", limit.Round(time.Second))()
+	return retry.For(ctx, limit, 50*time.Millisecond, func() (again bool, err error) {
+		if running := v.Dir.Serving(ctx); running != nil {
+			v.NoServer = false
+			v.own = running
+			v.url = running.URL
+			return false, target.InTurn(v.CheckAccess, v.link)
+		}
+		if !keydir.Awaited(ctx, v.Dir) {
+			return false, nil
+		}
+		return true, exit.Refused(fmt.Errorf("the revocation is recorded, but the broker that runs on %s does not answer", show.Path(v.Req.Dir)),
+			"run it again when the broker answers, or restart the broker")
+	})
+}
+
+// PushToRest searches for the remaining servers, and calls [Servers.PushToLinked] whenever it has found more.
+func (v *Servers) PushToRest() error {
+	return v.search(v.PushToLinked, func(why error) {
+		left := time.Until(v.began.Add(v.Timeout)).Round(time.Second)
+		v.Say(fmt.Sprintf("note: the change is in force on %s; waiting up to %v for all servers to answer: %s",
+			strings.Join(v.Reached(), ", "), left, why))
+	})
 }

@@ -18,10 +18,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
-// Record stores what a later command must know, so that it notices when its change would miss a server.
+// Record stores what the command has learned about the servers, so that a later command notices when its change would miss a server.
 func (v *Servers) Record() error { return v.remember(v.Req.Server) }
 
-// remember is record with these URLs in place of those of --server.
+// remember is like [Servers.Record], but it records the given URLs in place of the URLs of --server.
 func (v *Servers) remember(urls string) error {
 	if v.writer.PushOnly {
 		return nil
@@ -42,9 +42,9 @@ func (v *Servers) remember(urls string) error {
 			k.Stores = slice.AppendNew(k.Stores, o.Store)
 		}
 		if v.searched {
-			roll := v.Set.Roll()
-			roll.Memory = k.Memory
-			k.Memory = roll.Remembered()
+			expected := v.Set.Roll()
+			expected.Memory = k.Memory
+			k.Memory = expected.Remembered()
 		}
 	}
 	before := fmt.Sprint(known)
@@ -55,7 +55,7 @@ func (v *Servers) remember(urls string) error {
 	return v.writer.Update(v.Env.Context, func(accounts.Locked) error { return keydir.EditKnown(v.Dir, edit) })
 }
 
-// unrecorded returns the new ones among some addresses. A broker that runs on the directory itself needs no record.
+// unrecorded returns the addresses in urls that are not recorded yet. A broker that runs on the directory itself needs no record.
 func (v *Servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Server, err error) {
 	for url := range strings.SplitSeq(connect.Redacted(urls), ",") {
 		server := keydir.Server{Address: servermemory.Address(url), By: keydir.ByFlag}
@@ -77,8 +77,8 @@ func (v *Servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Se
 	return fresh, err
 }
 
-// NoteSilent names the servers that broker config was run for or that --server lists, and that have never answered. They may not exist, so
-// they are no reason to fail.
+// NoteSilent prints a note for each address that has never answered, but that "broker config" was run for or that --server lists. Such a server may
+// not exist, so it is no reason to fail.
 func (v *Servers) NoteSilent() error {
 	known, err := keydir.KnownTo(v.Dir)
 	if err != nil || v.Set == nil || v.Req.stated.Servers > 0 || v.Set.Roll().HasGaps() {
@@ -103,17 +103,17 @@ func (v *Servers) NoteSilent() error {
 	return nil
 }
 
-// RememberServers stores what a command that has opened no [Space] has found out.
-func RememberServers(env *Env, d *keydir.Dir, roll census.Roll) error {
+// RememberServers is like [Servers.Record], for a command that has not opened a [Space].
+func RememberServers(env *Env, d *keydir.Dir, expected census.Roll) error {
 	return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Locked) error {
 		return keydir.EditKnown(d, func(k *keydir.Known) {
-			roll.Memory = k.Memory
-			k.Memory = roll.Remembered()
+			expected.Memory = k.Memory
+			k.Memory = expected.Remembered()
 		})
 	})
 }
 
-// recordWait is how long RecordConfig waits for the directory's lock.
+// recordWait is how long a small edit of the records waits for a lock.
 const recordWait = 2 * time.Second
 
 // RecordConfig records that a configuration was printed for a server with the given listen address and store.
@@ -125,7 +125,7 @@ func RecordConfig(env *Env, dir, address, store string) error {
 	})
 }
 
-// Forget removes a name from what a directory knows, and returns what it has removed. See [census.Memory.Forget]. With ownLogins it then
+// Forget removes a server's name from a directory's records, and returns what it has removed. See [census.Memory.Forget]. With ownLogins it then
 // declares that the leaf nodes of that name have logins of their own.
 func Forget(env *Env, dir, name string, ownLogins bool) (removed []string, err error) {
 	d, err := keydir.OpenRecords(dir)
@@ -159,8 +159,8 @@ func forget(k *keydir.Known, names ...string) (removed []string) {
 	return sorted.Set(removed)
 }
 
-// ownServers lists the recorded addresses of a directory's servers, and reports whether none of some URLs is among them.
-func ownServers(d *keydir.Dir, urls string) (list string, stranger bool) {
+// ownServers lists the recorded addresses of a directory's servers. foreignServer reports that none of the urls is among these addresses.
+func ownServers(d *keydir.Dir, urls string) (list string, foreignServer bool) {
 	known, _ := d.Servers() // it is only for a hint
 	own := sorted.Set(slice.Map(known, func(s keydir.Server) string { return servermemory.Address(s.Address) }))
 	isOwn := func(url string) bool { return slices.Contains(own, servermemory.Address(url)) }

@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 )
 
-// OldPusher returns the connection made with the old credential for pushing accounts. The channel closes with it, which shows that the old
-// key is no longer trusted. It returns nil if there is no connection, or if a killed run already replaced the credential.
+// OldPusher returns the connection of the push credential that "rotate system" replaces. The channel closes with the connection, which shows that
+// the old key is no longer trusted. The results are nil if there is no connection, or if a killed run has already replaced the credential.
 func (v *Servers) OldPusher() (*nats.Conn, chan struct{}, error) {
 	if v.Home.Pusher == nil {
 		return nil, nil, nil
@@ -48,13 +48,13 @@ func (v *Servers) NewPusher() error {
 	if !v.External() {
 		return nil
 	}
-	monitor, err := v.Dir.StagedCreds(v.contract.Roles[contract.RoleDoctor])
+	doctorPath, err := v.Dir.StagedCreds(v.contract.Roles[contract.RoleDoctor])
 	for _, l := range v.writer.Links { // the servers close the old connections
 		if err == nil {
 			l.Pusher, err = v.at(l.URL).systemFile(path)
 		}
 		if err == nil {
-			l.Doctor, err = v.at(l.URL).systemFile(monitor)
+			l.Doctor, err = v.at(l.URL).systemFile(doctorPath)
 		}
 	}
 	return err

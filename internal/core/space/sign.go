@@ -34,14 +34,14 @@ func (e *Env) IssueIn(d *keydir.Dir, space, account string, o credential.Order) 
 type signingKey struct {
 	issuer  *mint.Issuer
 	account *keydir.Account
-	read    time.Time
+	readAt  time.Time
 }
 
-// keyTime is how long a batch caches a signing key. It is short because another command may rotate the key or revoke all users.
-const keyTime = 250 * time.Millisecond
+// keyCacheTime is how long a batch caches a signing key. It is short because another command may rotate the key or revoke all users.
+const keyCacheTime = 250 * time.Millisecond
 
 func (e *Env) signingKey(d *keydir.Dir, space, account string) (signingKey, error) {
-	if key, ok := e.keys[account]; ok && time.Since(key.read) < keyTime {
+	if key, ok := e.keys[account]; ok && time.Since(key.readAt) < keyCacheTime {
 		return key, nil
 	}
 	kp, acc, err := d.SigningKey(space, account)
@@ -63,7 +63,8 @@ func Issue(s *Space, profile string, in compile.Input) (*mint.Credential, error)
 	if err != nil {
 		return nil, err
 	}
-	cred, _, err := s.Env.IssueIn(s.Dir, s.Name, s.Topology.Account(p.Name, p.Home), credential.Order{Contract: s.Contract, Topology: s.Topology, Profile: p, Input: in})
+	order := credential.Order{Contract: s.Contract, Topology: s.Topology, Profile: p, Input: in}
+	cred, _, err := s.Env.IssueIn(s.Dir, s.Name, s.Topology.Account(p.Name, p.Home), order)
 	return cred, err
 }
 
@@ -76,7 +77,7 @@ func (e *Env) Minter() credential.Minter {
 var probe = contract.Profile{Name: "signing-key-probe", Trust: contract.TrustSinglePurpose,
 	Lifetime: contract.Lifetime{Class: contract.LifetimeOneShot, Default: time.Minute}}
 
-// MintProbe is [MintNone] with a new key, dated after the revocation of all users of the account.
+// MintProbe calls [MintNone] with a new user key. It dates the credential after the last revocation of all the account's users.
 func MintProbe(e *Env, issuer *mint.Issuer, account *keydir.Account) (*mint.Credential, error) {
 	now, err := e.Minter().IssueTime(account.Claims.Revocations[jwt.All])
 	if err != nil {

@@ -20,8 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Space is an open space: its records and contract, the lock of its directory, and the way to its servers. A command keeps its own state
-// in a type of its own.
+// Space is an open space: its records, its contract, its directory's lock and its connections. A command keeps its own state elsewhere.
 type Space struct {
 	record.Loaded
 	Env      *Env
@@ -29,15 +28,15 @@ type Space struct {
 	Servers  Servers
 	Recorded record.Record // space.yaml as it was read under the lock; Info is what the command wants it to be
 
-	ReleaseLock   func()
+	ReleaseLock   func()             // unlocks the directory; nil if this Space has not locked it
 	unlocked      bool               // the lock was released early, after the servers were recorded
 	newKeys       []nkeys.KeyPair    // new signing keys, which Close wipes
-	planned       *keydir.Agent      // stands in for that of dir, while dir is nil
-	texts         map[string][]byte  // the files of that version; only while it is being provisioned
-	joined        []provision.Action // what [Join] has changed in the system account, or would
+	plannedAgent  *keydir.Agent      // replaces the directory's agent while Dir is nil
+	texts         map[string][]byte  // the contract's files; set only while the contract is being provisioned
+	joined        []provision.Action // what [Join] has changed in the system account, or plans to change
 	session       *provision.Session
 	accountWriter *accounts.Writer // see [Space.Writer]
-	declared      []string         // the contract's accounts, if useWithoutContract has replaced them with the directory's
+	declared      []string         // the contract's accounts, if useWithoutContract has replaced them with the directory's accounts
 	checked       bool             // [Space.Conditions] has let the command begin
 	logged        bool             // the doctor's result is in the log
 	restored      bool             // restoreMemory has run
@@ -46,7 +45,7 @@ type Space struct {
 // Provisioned reports whether the space existed before this run.
 func (s *Space) Provisioned() bool { return s.Recorded.Contract != "" }
 
-// newSigningKey generates a key that must be a file, whatever the directory says. It is wiped when the space is closed.
+// newSigningKey generates a key that is stored as a file, even if the directory takes its other keys from an ssh-agent. Close wipes the key.
 func (s *Space) newSigningKey() (key nkeys.KeyPair, public string, err error) {
 	if key, public, err = keydir.NewSigningKey(s.Env.Rand); err == nil {
 		s.newKeys = append(s.newKeys, key)
@@ -94,8 +93,9 @@ func (s *Space) resolve(recorded record.Record) (err error) {
 	if s.Info, err = wanted.nextRecord(recorded); err != nil || !filepath.IsAbs(s.Info.Contract) {
 		return err
 	}
+	next := record.OrStored(record.Record{SpaceInfo: s.Info, Dir: recorded.Dir, Space: s.Name})
 	var policy bool
-	if s.texts, policy = record.ContractFiles(record.OrStored(record.Record{s.Info, recorded.Dir, s.Name}).Contract); len(s.texts) > 0 {
+	if s.texts, policy = record.ContractFiles(next.Contract); len(s.texts) > 0 {
 		s.Version = keydir.ContractVersion(s.texts, policy)
 	}
 	return nil
@@ -132,7 +132,7 @@ func (s *Space) prepare() error {
 	return target.InTurn(s.Start, s.CheckFitness, s.Servers.CheckAccess)
 }
 
-// loadRecorded locks a space, and then reads its record and its contract. The accounts are rebuilt from both, so an earlier reading would
+// loadRecorded locks a space, and only then reads its record and its contract. The accounts are rebuilt from both, so reading them earlier would
 // undo the changes of a command that had the lock meanwhile.
 func (s *Space) loadRecorded() error {
 	d, rec, err := record.Open(s.Request.Dir, s.Request.Name)
@@ -155,9 +155,10 @@ func (s *Space) loadRecorded() error {
 	return err
 }
 
+// OpenDir makes the directory if it is missing, and locks it. With PlanOnly it makes nothing, and s.Dir is nil for a missing directory.
 func (s *Space) OpenDir() error {
 	var err error
-	if s.Env.batch.holds() {
+	if s.Env.batch.hasBroker() {
 		return s.Lock()
 	}
 	if s.Request.PlanOnly {
@@ -181,7 +182,7 @@ func (s *Space) dirOptions() keydir.Options {
 		MintSystem: s.Env.MintSystem(s.Contract, s.Topology, s.Name)})
 }
 
-// Stores describes the space's streams and consumers for package provision, with the way to connect to them.
+// Stores describes the space's streams and consumers for package provision, including the function that connects to their accounts.
 func (s *Space) Stores() *provision.Space {
 	sp := s.ForProvision()
 	if s.Servers.Dialer != nil {

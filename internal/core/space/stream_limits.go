@@ -30,7 +30,8 @@ func (s wantedSpace) canShare() bool {
 	return slices.ContainsFunc(sorted.Values(s.Contract.Resources), record.Trimmed)
 }
 
-// shares reports whether the space has shares after the request. An existing space gets them only on request, because they can drop history.
+// shares reports whether the space has shares after the request. With shares, the plane trims the largest senders of a full stream. An existing
+// space gets shares only on request, because trimming can drop history.
 func (s wantedSpace) shares(old record.Record) (bool, error) {
 	switch asked := s.Request.Shares; {
 	case asked != nil && !s.canShare():
@@ -58,21 +59,22 @@ func sharesActions(s *Space) []provision.Action {
 	return []provision.Action{{Kind: provision.KindConfig, Name: "shares", Action: provision.Update, Diff: diff}}
 }
 
-// explainRoom adds the size that the space reserves to a broker's refusal for lack of room, if --max-bytes changes that size.
+// explainRoom adds the space's reserved size to the error of a broker that lacks storage, if --max-bytes can change that size.
 func explainRoom(s record.Loaded, err error) error {
-	unserved := errors.Is(err, nats.ErrNoResponders) // a server that starts without room leaves JetStream off for some accounts
-	if !provision.NoRoom(err) && !unserved || s.Contract == nil {
+	noJetStream := errors.Is(err, nats.ErrNoResponders) // a server that starts without room leaves JetStream off for some accounts
+	if !provision.NoRoom(err) && !noJetStream || s.Contract == nil {
 		return err
 	}
 	var reserved int64
 	for _, r := range record.Limited(s.Contract, s.Info).Resources {
-		if size, _ := r.Config["max_bytes"].(int64); record.Adjustable(r) {
+		if record.Adjustable(r) {
+			size, _ := r.Config["max_bytes"].(int64)
 			reserved += max(0, size)
 		}
 	}
 	if reserved == 0 {
 		return err
-	} else if unserved {
+	} else if noJetStream {
 		return exit.Failed(err, "if the server has less room than the space has reserved, raise its max_file_store; or stop it, and run this "+
 			"with a smaller --max-bytes and without --server")
 	}

@@ -84,14 +84,16 @@ func credsForSubjects(d *keydir.Dir, subjects []string) (string, error) {
 	return "", nil
 }
 
+// SystemMinter mints the files of creds/ with a signing key of the system account, and returns their texts by profile name.
 type SystemMinter = func(keydir.SystemIssuer) (map[string][]byte, error)
 
-// SystemProfiles returns an order for each credential that a contract has in creds/, by profile name.
+// SystemProfiles returns the order to mint each credential that a contract has in creds/, by profile name.
 func SystemProfiles(c *contract.Contract, t *contract.Topology, space string) map[string]credential.Order {
 	out := map[string]credential.Order{}
 	for _, p := range c.Profiles {
 		if record.MintedWithDirectory(c, t, p) {
-			out[p.Name] = credential.Order{Contract: c, Topology: t, Profile: p, Input: compile.Input{Values: map[string]any{compile.SpaceParam: space}}}
+			out[p.Name] = credential.Order{Contract: c, Topology: t, Profile: p,
+				Input: compile.Input{Values: map[string]any{compile.SpaceParam: space}}}
 		}
 	}
 	return out
@@ -102,6 +104,7 @@ func (e *Env) MintSystem(c *contract.Contract, t *contract.Topology, space strin
 	return MintSystem(e, SystemProfiles(c, t, space))
 }
 
+// MintSystem returns the callback that mints one system credential for each order.
 func MintSystem(e *Env, orders map[string]credential.Order) SystemMinter {
 	return func(sys keydir.SystemIssuer) (map[string][]byte, error) {
 		issuer, err := credential.IssuerFrom(sys.Key, sys.Account)
@@ -122,8 +125,8 @@ func MintSystem(e *Env, orders map[string]credential.Order) SystemMinter {
 	}
 }
 
-// AddPlaneCreds makes the system credentials of a space with a plane that the directory lacks. A directory has only those of the contract
-// that it was made for, and no backup has any. The files get a throwaway signer first; the renewal then signs them for the servers.
+// AddPlaneCreds mints the system credentials that a space's plane needs and the directory lacks. A directory has only the credentials of its first
+// contract, and a backup has none. A throwaway key signs the files first; the renewal then signs them for the servers.
 func AddPlaneCreds(s *Space) error {
 	present, err := s.Dir.ListCreds("")
 	if err != nil || !s.Info.Plane {

@@ -24,12 +24,12 @@ import (
 
 // SystemEdit is a planned change of the space's keys in the system account.
 type SystemEdit struct {
-	Actions  []provision.Action
-	next     *jwt.AccountClaims
-	tokens   []string             // the servers' JWTs
-	Versions []*jwt.AccountClaims // the directory's claims, then the servers'
-	seeds    []nkeys.KeyPair      // new keys to store
-	space    *Space
+	Actions    []provision.Action
+	next       *jwt.AccountClaims   // the claims after the edit
+	serverJWTs []string             // the servers' JWTs of the system account
+	Versions   []*jwt.AccountClaims // the directory's claims, and then the claims of each server JWT that differs
+	seeds      []nkeys.KeyPair      // new keys to store
+	space      *Space
 }
 
 // EditSystem starts an edit from the system account of the directory and of the servers.
@@ -38,17 +38,17 @@ func (s *Space) EditSystem() (e *SystemEdit, err error) {
 		return &SystemEdit{space: s, next: jwt.NewAccountClaims("SYS"), Versions: []*jwt.AccountClaims{{}}}, nil
 	}
 	e = &SystemEdit{space: s, Versions: []*jwt.AccountClaims{s.Dir.SystemClaims()}}
-	if s.Dir.Guest() { // the servers' JWT is the operator's business
+	if s.Dir.Guest() { // the external operator manages the servers' JWT
 		e.next = s.Dir.SystemClaims()
 		return e, nil
 	}
-	if e.tokens, err = s.Servers.JWTsOf(s.Dir.SystemAccount()); err != nil {
+	if e.serverJWTs, err = s.Servers.JWTsOf(s.Dir.SystemAccount()); err != nil {
 		return nil, err
 	}
-	if e.next, err = s.Dir.MergedSystem(e.tokens); err != nil {
+	if e.next, err = s.Dir.MergedSystem(e.serverJWTs); err != nil {
 		return nil, err
 	}
-	for _, token := range slice.Filter(e.tokens, func(t string) bool { return t != "" && t != s.Dir.System().JWT }) {
+	for _, token := range slice.Filter(e.serverJWTs, func(t string) bool { return t != "" && t != s.Dir.System().JWT }) {
 		claims, err := jwt.DecodeAccountClaims(token)
 		if err != nil {
 			return nil, fmt.Errorf("system account of a server: %w", err)
@@ -58,10 +58,10 @@ func (s *Space) EditSystem() (e *SystemEdit, err error) {
 	return e, nil
 }
 
-// Check refuses to change a key of the system account if a server has a newer JWT with other keys or settings. Those are not merged.
+// Check refuses to change a key of the system account if a server has a newer JWT with other keys or settings, which cannot be merged.
 func (e *SystemEdit) Check() error {
 	s := e.space
-	if len(e.Actions) > 0 && s.Dir != nil && s.Dir.SystemAhead(e.tokens) {
+	if len(e.Actions) > 0 && s.Dir != nil && s.Dir.SystemAhead(e.serverJWTs) {
 		return exit.Refused(fmt.Errorf("a server holds a newer JWT of the system account %s than this directory", e.next.Subject),
 			"use the directory that changed it, or replace it with cotalctl rotate system")
 	}
@@ -84,7 +84,7 @@ func (e *SystemEdit) Store() error {
 		}
 	}
 	err := s.Update(func(r accounts.Locked) error {
-		return r.EditSystem(e.tokens, func(c *jwt.AccountClaims) {
+		return r.EditSystem(e.serverJWTs, func(c *jwt.AccountClaims) {
 			for _, scope := range keydir.ScopesByRole(c, prefix) {
 				c.SigningKeys.Remove(scope.Key)
 			}
@@ -115,22 +115,22 @@ func (s *Space) SystemKeys(rekeyed ...string) (*SystemEdit, error) {
 	if s.Dir != nil && s.Dir.Guest() {
 		return e, s.CheckNoSystemProfile()
 	}
-	gone := map[string]bool{}
-	for _, held := range e.Versions {
-		for role, scope := range keydir.ScopesByRole(held, prefix) {
-			gone[role] = true
+	removedRoles := map[string]bool{}
+	for _, version := range e.Versions {
+		for role, scope := range keydir.ScopesByRole(version, prefix) {
+			removedRoles[role] = true
 			e.next.SigningKeys.Remove(scope.Key)
 		}
 	}
 	for _, p := range sorted.Values(s.Contract.Profiles) {
 		if record.HasSystemKey(s.Contract, s.Topology, p) {
-			delete(gone, record.SystemRole(s.Name, p.Name))
+			delete(removedRoles, record.SystemRole(s.Name, p.Name))
 			if err := e.planKey(p, slices.Contains(rekeyed, p.Name)); err != nil {
 				return nil, err
 			}
 		}
 	}
-	for _, role := range sorted.Keys(gone) {
+	for _, role := range sorted.Keys(removedRoles) {
 		e.Actions = append(e.Actions, SystemKeyAction(role, provision.Delete, "the users of the key are disconnected"))
 	}
 	if err := e.Check(); err != nil {
@@ -147,7 +147,7 @@ func (e *SystemEdit) PlanPush(more jwt.RevocationList) error {
 	}
 	keydir.KeepRevocations(e.next, map[string]jwt.RevocationList{e.next.Subject: more})
 	versions := e.Versions[1:]
-	if len(more) > 0 || slices.Contains(e.tokens, s.Dir.System().JWT) {
+	if len(more) > 0 || slices.Contains(e.serverJWTs, s.Dir.System().JWT) {
 		versions = e.Versions
 	}
 	var diff []string
@@ -156,9 +156,9 @@ func (e *SystemEdit) PlanPush(more jwt.RevocationList) error {
 			diff = append(diff, "revocations: + "+user)
 		}
 	}
-	token, err := s.Dir.SystemWith(e.tokens)
-	other := slices.ContainsFunc(e.tokens, func(held string) bool { return held != token })
-	if other && len(diff)+len(e.Actions) == 0 && !s.Dir.SystemAhead(e.tokens) {
+	token, err := s.Dir.SystemWith(e.serverJWTs)
+	notPushed := slices.ContainsFunc(e.serverJWTs, func(serverJWT string) bool { return serverJWT != token })
+	if notPushed && len(diff)+len(e.Actions) == 0 && !s.Dir.SystemAhead(e.serverJWTs) {
 		diff = []string{"broker: another JWT → the directory's"}
 	}
 	if len(diff) > 0 {
@@ -172,7 +172,8 @@ func (e *SystemEdit) PlanPush(more jwt.RevocationList) error {
 func (e *SystemEdit) planKey(p *contract.Profile, rekey bool) error {
 	s := e.space
 	if p.Bearer() || p.Leaf() {
-		return exit.Refused(&problem.Problem{Pos: p.Pos, What: "profile " + p.Name + ": the system account does not accept MQTT clients or leaf nodes",
+		return exit.Refused(&problem.Problem{Pos: p.Pos,
+			What: "profile " + p.Name + ": the system account does not accept MQTT clients or leaf nodes",
 			Hint: "remove them from connection_types, or use another account"}, "")
 	}
 	k := keydir.ScopedKey{Name: p.Name, Profile: p.Name, Account: contract.SystemAccount}
@@ -197,22 +198,23 @@ func (e *SystemEdit) planKey(p *contract.Profile, rekey bool) error {
 	}
 	scope := template.Scope(k.Key, role, "profile "+p.Name+" of "+s.Contract.Name, p)
 	e.next.SigningKeys.AddScopedSigner(scope)
-	for _, held := range e.Versions {
-		if !reflect.DeepEqual(keydir.ScopesByRole(held, role)[role], scope) {
-			e.Actions = append(e.Actions, SystemKeyAction(role, action, scopeDiff(held, scope)...))
+	for _, version := range e.Versions {
+		if !reflect.DeepEqual(keydir.ScopesByRole(version, role)[role], scope) {
+			e.Actions = append(e.Actions, SystemKeyAction(role, action, scopeDiff(version, scope)...))
 			break
 		}
 	}
 	return nil
 }
 
+// SystemKeyAction returns the plan line of a scoped key in the system account.
 func SystemKeyAction(role, action string, diff ...string) provision.Action {
 	return provision.Action{Kind: provision.KindKey, Name: "SYS scoped " + role, Account: contract.SystemAccount, Action: action,
 		Diff: append([]string{}, diff...)}
 }
 
-// SignedBySystemKey reports whether one of the space's scoped keys in the system account signed a credential. For a revocation, a key counts
-// too that only a newer copy of the directory has.
+// SignedBySystemKey reports whether one of the space's scoped keys in the system account signed a credential. For a revocation, it also counts a key
+// that a newer copy of the directory has pushed to the servers.
 func (s *Space) SignedBySystemKey(i keydir.Issued) bool {
 	if i.Account != s.Dir.SystemAccount() {
 		return false

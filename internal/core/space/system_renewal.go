@@ -33,13 +33,13 @@ type renewal struct {
 	req    Request          // names the directory and its servers
 	broker *embedded.Server // if set, it is used instead of req.Server
 	locked *keydir.Dir      // the directory, if the caller has its lock
-	doctor string           // the profile whose credential gains HEALTHZ, or ""
-	admits *jwt.UserClaims  // a system user whose signing key is added, or nil
+	doctor string           // the profile whose credential gets the permission to ask for HEALTHZ, or ""
+	admits *jwt.UserClaims  // a system user whose signing key is added to the system account, or nil
 	noWait bool             // for a revocation, which waits for no lock
 }
 
-// RenewSystem renews the system credentials if they are due. A failure is only a warning: the credentials may still be valid, and an error
-// about an expired one comes from the command that needs it.
+// RenewSystem renews the system credentials if they are due. A failure is only a warning: the credentials may still be valid, and a command that
+// needs an expired credential reports its own error.
 func RenewSystem(env *Env, req Request) { renewal{env: env, req: req}.ifDue() }
 
 // AdmitSystemUser adds the key that has signed a system user to the system account, until that user expires.
@@ -47,8 +47,8 @@ func AdmitSystemUser(env *Env, req Request, user *jwt.UserClaims) error {
 	return renewal{env: env, req: req, admits: user}.run(true)
 }
 
-// RenewDoctor is RenewSystem. It also replaces a doctor's credential of an earlier release, which may not ask for HEALTHZ although the
-// contract now lets it. If the servers take no pushes, the doctor names what it cannot check.
+// RenewDoctor calls [RenewSystem]. It also replaces a doctor credential from an earlier release that lacks the permission for HEALTHZ, if the
+// contract now grants it. If the servers accept no pushes, the old credential stays, and the doctor reports what it cannot check.
 func RenewDoctor(env *Env, req Request, ct *contract.Contract) {
 	RenewSystem(env, req)
 	d, _ := record.OpenIfMade(req.Dir) // the command reports an error
@@ -59,14 +59,15 @@ func RenewDoctor(env *Env, req Request, ct *contract.Contract) {
 	if err != nil {
 		return
 	}
-	held, p := credential.ClaimsIn(path), ct.Profiles[ct.Roles[contract.RoleDoctor]]
-	if held != nil && p != nil && len(held.Pub.Allow) > 0 && !(whoami.Login{May: &held.Permissions}).Allows(doctor.SubjectHealth) && asksHealth(ct, p) {
+	claims := credential.ClaimsIn(path)
+	lacksHealth := claims != nil && len(claims.Pub.Allow) > 0 && !(whoami.Login{May: &claims.Permissions}).Allows(doctor.SubjectHealth)
+	if p := ct.Profiles[ct.Roles[contract.RoleDoctor]]; lacksHealth && p != nil && grantsHealth(ct, p) {
 		_ = renewal{env: env, req: req, doctor: strings.TrimSuffix(filepath.Base(path), ".creds")}.run(false)
 	}
 }
 
-// asksHealth reports whether the contract grants HEALTHZ to a profile.
-func asksHealth(ct *contract.Contract, p *contract.Profile) bool {
+// grantsHealth reports whether the contract grants HEALTHZ to a profile.
+func grantsHealth(ct *contract.Contract, p *contract.Profile) bool {
 	t, _ := ct.Topology("")
 	scope, err := compile.NewScope(ct, t, p, compile.Samples(ct, p, compile.SampleText(ct.Grammars[compile.SpaceParam], 0), 0)[0].Input)
 	if err != nil {
@@ -76,7 +77,7 @@ func asksHealth(ct *contract.Contract, p *contract.Profile) bool {
 	return err == nil && whoami.Login{May: new(set.JWT())}.Allows(doctor.SubjectHealth)
 }
 
-// A long-running process looks at the system credentials at these intervals: normally, and after a failed renewal.
+// A long-running process checks the system credentials after renewalInterval, or after renewalRetry if the last renewal has failed.
 const renewalInterval, renewalRetry = 10 * time.Minute, 15 * time.Second
 
 // KeepSystem calls [RenewSystem] now, and then in the background until stop is called. broker is nil unless it runs in this process.
@@ -115,7 +116,7 @@ func (e *Env) warnUnrenewed(err error) {
 	fmt.Fprintf(e.Notes, "cotalctl: warning: the system credentials are not renewed: %s\n", err)
 }
 
-// run renews what is due. refused means that a server has refused a system credential, or would: it lacks a key of the system account.
+// run renews the credentials that are due. refused forces a renewal, because a server lacks a key of the system account and refuses its users.
 func (r renewal) run(refused bool) (err error) {
 	d := r.locked
 	if d == nil {
@@ -123,8 +124,8 @@ func (r renewal) run(refused bool) (err error) {
 			return err
 		}
 	}
-	creds, rescue := r.due(d)
-	if r.req.PlanOnly || !creds && !refused && (!rescue || r.req.Detached) { // a detached run could not keep the result
+	credsDue, rescueDue := r.due(d)
+	if r.req.PlanOnly || !credsDue && !refused && (!rescueDue || r.req.Detached) { // a push-only run cannot store the result
 		return nil
 	}
 	if r.locked != nil {
@@ -136,13 +137,13 @@ func (r renewal) run(refused bool) (err error) {
 		}
 		err = Edit(r.env, d.Path(), wait, func(d *keydir.Dir) error { return r.underLock(d, refused) })
 	}
-	if !refused && (!creds || r.noWait && errors.Is(err, keydir.ErrLocked)) {
-		return nil // some resolvers take no pushes, and until creds/ is due the rescue credential is not missed
+	if !refused && (!credsDue || r.noWait && errors.Is(err, keydir.ErrLocked)) {
+		return nil // some resolvers accept no pushes, and the rescue credential is not needed until creds/ is due
 	}
 	return err
 }
 
-func (r renewal) due(d *keydir.Dir) (creds, rescue bool) {
+func (r renewal) due(d *keydir.Dir) (credsDue, rescueDue bool) {
 	if r.doctor != "" {
 		keydir.Widen(d, r.doctor, doctor.SubjectHealth)
 	}
@@ -151,7 +152,7 @@ func (r renewal) due(d *keydir.Dir) (creds, rescue bool) {
 }
 
 func (r renewal) underLock(d *keydir.Dir, refused bool) (err error) {
-	if creds, rescue := r.due(d); !creds && !rescue && !refused { // another process was faster
+	if credsDue, rescueDue := r.due(d); !credsDue && !rescueDue && !refused { // another process was faster
 		return nil
 	}
 	if d.Guest() {
@@ -192,7 +193,7 @@ func (r renewal) connect(to *Dialer) (*nats.Conn, error) {
 	return nil, cmp.Or(first, errors.New("the directory has no credential that may push the system account"))
 }
 
-// renewal returns one through the dialer's servers.
+// renewal returns a renewal that uses the dialer's servers.
 func (d *Dialer) renewal() renewal {
 	r := *cmp.Or(d.renews, &renewal{env: d.Env, req: Request{Dir: d.Dir.Path(), Timeout: d.Timeout}})
 	r.req.Server = d.url
@@ -203,8 +204,8 @@ func (d *Dialer) renewal() renewal {
 	return r
 }
 
-// SystemCreds connects with a file of creds/. If a server refuses it, that server may have lost its store or missed a renewal, so the
-// system account is pushed again.
+// SystemCreds connects with a file of creds/. A server that refuses the file may have lost its store or missed a renewal, so SystemCreds then pushes
+// the system account again.
 func (d *Dialer) SystemCreds(path string) (*nats.Conn, error) {
 	r := d.renewal()
 	if d.renews == nil {
@@ -215,7 +216,7 @@ func (d *Dialer) SystemCreds(path string) (*nats.Conn, error) {
 	switch {
 	case refused && d.Dir.Guest() && r.req.Creds != "":
 		return d.systemFile(r.req.Creds)
-	case refused && d.Dir.Guest() && r.req.operator != nil: // a plan, which has not added a new key
+	case refused && d.Dir.Guest() && r.req.operator != nil: // with --plan, Join has not added a new key
 		return d.Dial(0, r.req.operator.Login...)
 	case refused && !d.Dir.Guest() && !r.req.PlanOnly && r.broker == nil && r.run(true) == nil:
 		return d.systemFile(path)

@@ -11,20 +11,23 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// BeginUnrecordedPeriod records that the directory does not know what was issued since a time.
+// BeginUnrecordedPeriod records that the directory does not know which credentials were issued since a time, as after a restore.
 func BeginUnrecordedPeriod(s *Space, since time.Time) error {
-	now, longest := s.Env.Now(), time.Duration(0)
+	now := s.Env.Now()
+	var longest time.Duration // the longest lifetime of a credential
 	for _, p := range s.Contract.Profiles {
 		if !record.MintedWithDirectory(s.Contract, s.Topology, p) {
 			longest = max(longest, p.Lifetime.Max, p.Lifetime.Default)
 		}
 	}
-	return editUnrecordedPeriod(s, func(g *keydir.Gap) {
-		if !g.Open(now) || since.Unix() < g.From {
-			g.From = since.Unix()
+	return editUnrecordedPeriod(s, func(period *keydir.Gap) {
+		if !period.Open(now) || since.Unix() < period.From {
+			period.From = since.Unix()
 		}
-		g.To, g.Until = now.Unix(), max(g.Until, now.Add(longest).Unix())
-		fmt.Fprintf(s.Env.Notes, "cotalctl: warning: space %s: %s; see cotalctl explain backup#clean-up-after-a-restore\n", s.Name, condition.DescribeUnrecorded(*g))
+		period.To = now.Unix()
+		period.Until = max(period.Until, now.Add(longest).Unix())
+		fmt.Fprintf(s.Env.Notes, "cotalctl: warning: space %s: %s; see cotalctl explain backup#clean-up-after-a-restore\n",
+			s.Name, condition.DescribeUnrecorded(*period))
 	})
 }
 
@@ -32,21 +35,21 @@ func editUnrecordedPeriod(s *Space, change func(*keydir.Gap)) error {
 	return s.Update(func(accounts.Locked) error { return s.Dir.EditGap(s.Name, change) })
 }
 
-// EndUnrecordedPeriod follows the revocation of all users in the space's accounts. A policy's users in the system account end with their keys, because
-// "*" would revoke the directory's own credentials there.
+// EndUnrecordedPeriod closes the period after all users of the space's accounts were revoked. It also removes a policy's keys from the system
+// account, where revoking "*" would revoke the directory's own credentials. secretsToo records that all secrets were revoked as well.
 func EndUnrecordedPeriod(s *Space, secretsToo bool) error {
 	if err := s.Update(func(accounts.Locked) error { return s.Dir.BeginIssued(s.Name) }); err != nil {
 		return err
 	}
-	if g, err := s.Dir.Gap(s.Name); err != nil || !g.Open(s.Env.Now()) && !secretsToo {
+	if period, err := s.Dir.Gap(s.Name); err != nil || !period.Open(s.Env.Now()) && !secretsToo {
 		return err
 	}
 	e, err := s.EditSystem()
 	if err != nil {
 		return err
 	}
-	for _, held := range e.Versions {
-		for role, scope := range keydir.ScopesByRole(held, record.SystemRole(s.Name, "")) {
+	for _, version := range e.Versions {
+		for role, scope := range keydir.ScopesByRole(version, record.SystemRole(s.Name, "")) {
 			e.next.SigningKeys.Remove(scope.Key)
 			e.Actions = append(e.Actions, SystemKeyAction(role, provision.Delete))
 		}
@@ -58,9 +61,10 @@ func EndUnrecordedPeriod(s *Space, secretsToo bool) error {
 	} else if len(e.Actions) > 0 {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the policy's keys in the system account are removed: apply the policy, and mint their users again")
 	}
-	return editUnrecordedPeriod(s, func(g *keydir.Gap) {
-		if *g = (keydir.Gap{Ended: g.Ended}); secretsToo {
-			g.Ended = s.Env.Now().Unix()
+	return editUnrecordedPeriod(s, func(period *keydir.Gap) {
+		*period = keydir.Gap{Ended: period.Ended}
+		if secretsToo {
+			period.Ended = s.Env.Now().Unix()
 		}
 	})
 }

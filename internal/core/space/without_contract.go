@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// checkAccountsDeclared keeps a command from missing an account because the contract's file is not the one that was provisioned. A revocation
-// then goes on without the contract.
+// checkAccountsDeclared fails if the contract's file and the directory have different accounts, because the command would then miss an account. A
+// revocation does not fail, but continues without the contract.
 func (s *Space) checkAccountsDeclared() error {
 	stored, err := s.Dir.AccountIDs(s.Name)
 	if err != nil || s.WithoutContract {
@@ -22,17 +22,17 @@ func (s *Space) checkAccountsDeclared() error {
 	for _, name := range s.Topology.Accounts[1:] {
 		declared[name] = true
 	}
-	unmade := slices.DeleteFunc(slices.Clone(s.Topology.Accounts[1:]), func(name string) bool { return slices.Contains(stored, name) })
-	missed := slices.DeleteFunc(stored, func(id string) bool { return declared[id] })
+	notCreated := slices.DeleteFunc(slices.Clone(s.Topology.Accounts[1:]), func(name string) bool { return slices.Contains(stored, name) })
+	undeclared := slices.DeleteFunc(stored, func(id string) bool { return declared[id] })
 	if s.ManagedByApply() { // apply keeps the accounts that a policy has dropped
-		s.KeepEmpty(missed)
-		missed = nil
+		s.KeepEmpty(undeclared)
+		undeclared = nil
 	}
 	switch {
-	case len(missed) > 0:
-		err = fmt.Errorf("space %s has the account %s, which contract %s lacks", s.Name, slices.Min(missed), s.Contract.Name)
-	case len(unmade) > 0 && s.Request.Unread: // other commands say themselves that it must be provisioned
-		err = fmt.Errorf("contract %s has the account %s, which space %s lacks", s.Contract.Name, unmade[0], s.Name)
+	case len(undeclared) > 0:
+		err = fmt.Errorf("space %s has the account %s, which contract %s lacks", s.Name, slices.Min(undeclared), s.Contract.Name)
+	case len(notCreated) > 0 && s.Request.Unread: // other commands report this themselves, and ask for provisioning
+		err = fmt.Errorf("contract %s has the account %s, which space %s lacks", s.Contract.Name, notCreated[0], s.Name)
 	default:
 		return nil
 	}
@@ -42,7 +42,7 @@ func (s *Space) checkAccountsDeclared() error {
 	return exit.Refused(err, "use the version of the contract that was provisioned")
 }
 
-// KeepEmpty adds accounts that were removed from the space's policy.
+// KeepEmpty adds accounts without profiles to the loaded contract. It is for the accounts that were removed from the space's policy.
 func (s *Space) KeepEmpty(accounts []string) {
 	s.Contract = contract.WithEmptyAccounts(s.Contract, accounts)
 	s.Topology, _ = s.Contract.Topology("")
@@ -57,7 +57,7 @@ func (s *Space) useWithoutContract(cause error) error {
 	}
 	ids = slices.DeleteFunc(ids, func(id string) bool { return s.Info.Callout && id == keydir.CalloutAccount })
 	c := &contract.Contract{Name: s.Info.Contract, Roles: map[string]string{}}
-	slices.Sort(ids) // the first account sorts first, as "": its name in the contract is not recorded
+	slices.Sort(ids) // the first account has the id "" and so sorts first; its name in the contract is not recorded
 	t := &contract.Topology{Name: s.Info.Topology, Accounts: ids}
 	for role := range RoleSubjects {
 		if c.Roles[role], err = credsForRole(s.Dir, role); err != nil {
@@ -71,7 +71,8 @@ func (s *Space) useWithoutContract(cause error) error {
 	s.Topology = t
 	s.WithoutContract = true
 	reason, _, _ := strings.Cut(cause.Error(), "\n")
-	fmt.Fprintf(s.Env.Notes, "cotalctl: note: the contract of space %s cannot be loaded, so nothing else in its accounts changes: %s\n", s.Name, reason)
+	fmt.Fprintf(s.Env.Notes, "cotalctl: note: the contract of space %s cannot be loaded, so nothing else in its accounts changes: %s\n",
+		s.Name, reason)
 	return nil
 }
 
@@ -88,7 +89,7 @@ func (s *Space) ChosenAccounts(account string) ([]string, error) {
 	case account == contract.SystemAccount:
 		return nil, exit.Usage(fmt.Errorf("--account %q is not an account of a space", account), "its key is replaced with cotalctl rotate system")
 	case account == declared[0] && unknown(account) && !slices.ContainsFunc(declared[1:], unknown):
-		// The directory stores the first account as "". It has all others of the contract by name, so this one must be the first.
+		// The directory stores the first account as "". It has all other accounts of the contract by name, so this account must be the first.
 		return s.Topology.Accounts[:1], nil
 	case s.WithoutContract && unknown(account):
 		return nil, exit.Usage(fmt.Errorf("--account %q cannot be resolved until the contract loads", account), "leave it out")
