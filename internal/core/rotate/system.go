@@ -126,11 +126,11 @@ func replaceSystemKey(s *space.Space, mintAll space.SystemMinter) error {
 	if err != nil {
 		return err
 	}
-	old, closed, err := s.Servers.OldPusher()
+	old, closed, err := space.OldPusher(&s.Servers)
 	if err != nil {
 		return err
 	}
-	if err := s.Servers.NewPusher(); err != nil {
+	if err := space.NewPusher(&s.Servers); err != nil {
 		return err
 	}
 	if err := s.Dir.AdoptSystem(); err != nil {

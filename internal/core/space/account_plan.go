@@ -40,7 +40,7 @@ func PlanAccounts(s *Space, edit AccountEdit) (*AccountPlan, error) {
 		spec.MaxJWT = maxJWT
 		acc, err := InspectAccount(s, name, spec)
 		if err == nil && acc.Change == keydir.Create {
-			err = s.reserveAccount(spec.AccountSpec)
+			err = reserveAccount(s, spec.AccountSpec)
 		}
 		if err != nil {
 			return nil, err

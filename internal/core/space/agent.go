@@ -45,7 +45,7 @@ func (s *Space) NewScopedKey(name string) (nkeys.KeyPair, string, error) {
 }
 
 // reserveAccount fails unless the agent has the keys for a new account.
-func (s *Space) reserveAccount(spec keydir.AccountSpec) error {
+func reserveAccount(s *Space, spec keydir.AccountSpec) error {
 	a, err := s.Agent()
 	if err != nil {
 		return err

@@ -47,7 +47,7 @@ func (s *Space) Conditions(kind condition.Kind) (warnings condition.Set, err err
 	if s.Dir == nil {
 		return nil, nil
 	}
-	if err := s.Servers.checkOffline(kind); err != nil {
+	if err := checkOffline(&s.Servers, kind); err != nil {
 		return nil, err
 	}
 	var superseded error
@@ -133,7 +133,7 @@ func (v *Servers) reach() condition.Reach {
 
 // checkOffline refuses --offline for a change of keys or revocations while a broker runs on the directory. Otherwise it warns of what
 // --offline cannot know.
-func (v *Servers) checkOffline(kind condition.Kind) error {
+func checkOffline(v *Servers, kind condition.Kind) error {
 	if !v.Req.Offline {
 		return nil
 	}

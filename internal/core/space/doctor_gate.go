@@ -125,7 +125,7 @@ func (d *Dialer) AskDoctor(r FitRequest, accountKeys map[string]string) (*Fitnes
 	if err := clocksAgree(report); err != nil {
 		return nil, err
 	}
-	if err := d.Env.refuseUnfit(d.withoutNeededListeners(report)); err != nil {
+	if err := d.Env.refuseUnfit(withoutNeededListeners(LoginsOf(d.contract, d.topology, ""), report)); err != nil {
 		return nil, err
 	}
 	f.servers, d.fitIDs = report.Servers, serverIDs(report.Servers)
@@ -330,7 +330,7 @@ func (f *Fitness) CheckConnectSize(cred *mint.Credential) error {
 	f.floors.ControlLine = line
 	report := f.survey.Judge(f.floors)
 	f.notePassed(report)
-	return f.dialer.Env.refuseUnfit(f.dialer.withoutNeededListeners(report))
+	return f.dialer.Env.refuseUnfit(withoutNeededListeners(f.dialer, report))
 }
 
 // Record writes the log entry. Call it before the change, so that no change goes unlogged.
@@ -352,9 +352,8 @@ func (f *Fitness) Entries(user string) []keydir.LogEntry {
 
 // withoutNeededListeners drops the results about listeners that the contract needs. This run of the doctor inspects no accounts, so those
 // results could only warn that the listeners are open.
-func (d *Dialer) withoutNeededListeners(report *doctor.Report) *doctor.Report {
+func withoutNeededListeners(needed Logins, report *doctor.Report) *doctor.Report {
 	const leafCheck, mqttCheck = "D012", "D013"
-	needed := LoginsOf(d.contract, d.topology, "")
 	out := *report
 	out.Checks = slices.DeleteFunc(slices.Clone(out.Checks), func(r doctor.Result) bool {
 		return needed.Leaf && r.ID == leafCheck || needed.MQTT && r.ID == mqttCheck

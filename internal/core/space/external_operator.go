@@ -358,7 +358,7 @@ func (j joining) store(operator keydir.ExternalOperator) error {
 	}
 	ctx, cancel := context.WithTimeout(s.Env.Context, retry.Limit(s.Env.Context, s.Request.Timeout))
 	defer cancel()
-	_, made, err := keydir.EnsureUnderOperator(ctx, s.Request.Dir, operator, s.dirOptions())
+	_, made, err := keydir.EnsureUnderOperator(ctx, s.Request.Dir, operator, dirOptions(s))
 	if err == nil && !made {
 		return exit.Failed(fmt.Errorf("another command has just made %s", show.Path(s.Request.Dir)), "run it again")
 	}

@@ -24,10 +24,10 @@ import (
 )
 
 // nscStores returns the external operator's folders in the nsc stores that exist on this machine.
-func (v *Servers) nscStores() []string {
-	known, _ := keydir.KnownTo(v.Dir) // Servers.link has already reported any error
-	if o := v.Req.operator; o != nil && o.Store != "" {
-		known.Stores = slice.AppendNew(known.Stores, o.Store)
+func nscStores(d *keydir.Dir, given *Operator) []string {
+	known, _ := keydir.KnownTo(d) // Servers.link has already reported any error
+	if given != nil && given.Store != "" {
+		known.Stores = slice.AppendNew(known.Stores, given.Store)
 	}
 	return slice.Filter(known.Stores, func(store string) bool {
 		_, err := os.Stat(store)
@@ -36,11 +36,11 @@ func (v *Servers) nscStores() []string {
 }
 
 // refreshCopies updates the copies of the accounts that "nsc pull" has made, if the directory is under an external operator.
-func (v *Servers) refreshCopies() error {
+func refreshCopies(v *Servers) error {
 	if !v.Dir.Guest() {
 		return nil
 	}
-	stores := v.nscStores()
+	stores := nscStores(v.Dir, v.Req.operator)
 	for _, store := range stores {
 		edited, err := v.writer.RefreshCopies(v.Env.Context, store)
 		if err != nil {
@@ -71,7 +71,7 @@ func (d *Dialer) checkPinned(nc *nats.Conn) error {
 	var refused []string
 	for _, name := range d.topology.Accounts {
 		key, err := d.Env.signingKey(d.Dir, d.space, keydir.AccountID(d.topology.Accounts, name))
-		if err == nil && d.refusesUser(key) { // the step that needs the key reports the error
+		if err == nil && refusesUser(d, key) { // the step that needs the key reports the error
 			refused = append(refused, key.account.Public)
 		}
 	}
@@ -101,7 +101,7 @@ func (v *Servers) connectAccount(ctx context.Context, account, profile string, i
 }
 
 // refusesUser reports whether any server at the dialer's URLs refuses a new user of an account.
-func (d *Dialer) refusesUser(key signingKey) bool {
+func refusesUser(d *Dialer, key signingKey) bool {
 	cred, err := MintProbe(d.Env, key.issuer, key.account)
 	if err != nil {
 		return false

@@ -34,7 +34,7 @@ func verifyIssuers(s *Space, replaced *contract.Contract) error {
 }
 
 // issuersOfAllBrokers returns the findings about the callout and plane instances on all brokers, or nothing if there is only one broker.
-func (v *Servers) issuersOfAllBrokers() ([]issuer.Finding, error) {
+func issuersOfAllBrokers(v *Servers) ([]issuer.Finding, error) {
 	links := v.Set.Links()
 	if len(links) < 2 {
 		return nil, nil

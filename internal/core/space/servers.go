@@ -18,9 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/brokers"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
-	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space/embedded"
 )
@@ -191,31 +189,6 @@ func (v *Servers) Reached() []string {
 // MemberURLs returns the named URLs, except the URLs of foreign servers, which admit no user of this operator.
 func (v *Servers) MemberURLs() []string {
 	return slices.DeleteFunc(strings.Split(v.url, ","), func(url string) bool { return v.Set != nil && v.Set.IsStranger(url) })
-}
-
-// ConnectedUsers returns the users that are connected to an account. An embedded broker has none.
-func ConnectedUsers(s *Space, acc *keydir.Account) ([]keydir.Issued, error) {
-	if s.Servers.Broker != nil {
-		return nil, nil
-	}
-	if err := s.Servers.LinkAll(); err != nil {
-		return nil, err
-	}
-	users, err := s.Servers.Set.LiveUsers(s.Env.Context, acc.Public)
-	if _, ok := errors.AsType[*provision.DeniedError](err); ok {
-		fmt.Fprintf(s.Env.Notes, "cotalctl: note: profile %s may not ask who is connected to account %s: only recorded credentials are checked\n",
-			s.Contract.Roles[contract.RoleDoctor], acc.Name)
-		return nil, nil
-	}
-	if err != nil {
-		return nil, connect.Explained("list the connected users", err)
-	}
-	out := make([]keydir.Issued, len(users))
-	for i, u := range users {
-		out[i] = keydir.Issued{User: u.User, Account: acc.Public, Issuer: u.Issuer, Profile: u.Name, Tags: u.Tags, IssuedAt: u.IssuedAt,
-			Expires: cmp.Or(u.Expires, credential.Never), Fetched: strings.HasSuffix(u.Client, SelfRenewing)}
-	}
-	return out, nil
 }
 
 // ReadAccounts returns the JWTs that the servers have for some accounts, by public key. It connects in the doctor role.

@@ -212,14 +212,14 @@ func OthersBehind(env *Env, req Request, linked bool) (lines []string, issuers [
 	if err := s.Servers.LinkAll(); err != nil || s.Servers.Set == nil {
 		return nil, nil, err
 	}
-	lines, err = s.Servers.notPushedLines()
-	issuers, issuersErr := s.Servers.issuersOfAllBrokers()
+	lines, err = notPushedLines(&s.Servers)
+	issuers, issuersErr := issuersOfAllBrokers(&s.Servers)
 	coverage := s.Servers.Set.Roll().Call()
 	coverage.Gaps = slice.Filter(coverage.Gaps, func(g census.Gap) bool { return g.Kind != census.Silent }) // check D001 reports silent servers
 	return lines, issuers, cmp.Or(err, issuersErr, coverage.Err())
 }
 
-func (v *Servers) notPushedLines() (lines []string, err error) {
+func notPushedLines(v *Servers) (lines []string, err error) {
 	own, err := v.writer.InOrder()
 	if err != nil {
 		return nil, err

@@ -41,7 +41,7 @@ func (v *Servers) PushToLinked() (err error) {
 	if v.Result, err = v.writer.PushAndVerify(v.Env.Context); err != nil {
 		return v.WithRemedy(err)
 	}
-	v.Result.Lost = cmp.Or(v.Result.Lost, v.refreshCopies())
+	v.Result.Lost = cmp.Or(v.Result.Lost, refreshCopies(v))
 	v.noteComparison(v.Result.Superseded)
 	v.NotePushed()
 	return nil

@@ -30,7 +30,7 @@ func (v *Servers) remember(urls string) error {
 	if err != nil {
 		return err
 	}
-	fresh, err := v.unrecorded(known, urls)
+	fresh, err := unrecorded(v, known, urls)
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (v *Servers) remember(urls string) error {
 }
 
 // unrecorded returns the addresses in urls that are not recorded yet. A broker that runs on the directory itself needs no record.
-func (v *Servers) unrecorded(known keydir.Known, urls string) (fresh []keydir.Server, err error) {
+func unrecorded(v *Servers, known keydir.Known, urls string) (fresh []keydir.Server, err error) {
 	for url := range strings.SplitSeq(connect.Redacted(urls), ",") {
 		server := keydir.Server{Address: servermemory.Address(url), By: keydir.ByFlag}
 		if url != "" && !slices.Contains(known.Servers, server) {

@@ -11,7 +11,7 @@ import (
 
 // OldPusher returns the connection of the push credential that "rotate system" replaces. The channel closes with the connection, which shows that
 // the old key is no longer trusted. The results are nil if there is no connection, or if a killed run has already replaced the credential.
-func (v *Servers) OldPusher() (*nats.Conn, chan struct{}, error) {
+func OldPusher(v *Servers) (*nats.Conn, chan struct{}, error) {
 	if v.Home.Pusher == nil {
 		return nil, nil, nil
 	}
@@ -33,7 +33,7 @@ func (v *Servers) OldPusher() (*nats.Conn, chan struct{}, error) {
 }
 
 // NewPusher tests the new push credential on every named server, and then switches all links to the new credentials.
-func (v *Servers) NewPusher() error {
+func NewPusher(v *Servers) error {
 	path, err := v.Dir.StagedCreds(v.contract.Roles[contract.RolePushClaims])
 	if err != nil {
 		return err

@@ -168,7 +168,7 @@ func (s *Space) OpenDir() error {
 		}
 	} else {
 		ctx, cancel := context.WithTimeout(s.Env.Context, retry.Limit(s.Env.Context, s.Request.Timeout))
-		s.Dir, _, err = keydir.Ensure(ctx, s.Request.Dir, s.dirOptions())
+		s.Dir, _, err = keydir.Ensure(ctx, s.Request.Dir, dirOptions(s))
 		cancel()
 	}
 	if err != nil {
@@ -177,7 +177,7 @@ func (s *Space) OpenDir() error {
 	return s.Lock()
 }
 
-func (s *Space) dirOptions() keydir.Options {
+func dirOptions(s *Space) keydir.Options {
 	return s.Env.offer.In(keydir.Options{Now: s.Env.Now(), Rand: s.Env.Rand, OnWrite: s.Env.Wrote,
 		MintSystem: s.Env.MintSystem(s.Contract, s.Topology, s.Name)})
 }
