@@ -1,7 +1,8 @@
 // Package revoke owns cotalctl revoke: it finds the keys that a name, a file or a public key stands for, stores the revocations, and
 // pushes them to the servers.
 //
-// Start in revoke.go. target.go and names.go resolve the argument, set.go chooses the accounts and the times, and push.go plans and pushes.
+// Start in revoke.go. target.go and names.go resolve the argument, set.go builds the revocation set (the users to revoke and
+// the signing keys to remove), and push.go plans and pushes it.
 //
 // A revocation must not wait for another command or for a slow server, and must not need a contract that loads. The package must not
 // change a grant or a stream.

@@ -13,18 +13,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// logEntry describes a revocation set. It does not compare the accounts, because a superseded directory leaves its accounts unchanged.
+// logEntry returns the change log's entry for a revocation set. It reads the set, because a superseded directory leaves its accounts unchanged.
 func logEntry(s *space.Space, set keydir.RevocationSet, records []keydir.Issued) changelog.Entry {
-	ended := slice.Filter(records, set.Revokes)
-	e := changelog.Entry{Origin: changelog.OriginOf(s.Env.Context, "revoke"), Event: changelog.Change, Ended: minted.Logins(s.Loaded, ended)}
-	known := slice.Group(ended, func(i keydir.Issued) string { return i.User })
-	for _, user := range sorted.Set(slice.Map(sorted.Values(set.Users), func(l jwt.RevocationList) []string { return sorted.Keys(l) })...) {
+	revoked := slice.Filter(records, set.Revokes)
+	entry := changelog.Entry{Origin: changelog.OriginOf(s.Env.Context, "revoke"), Event: changelog.Change, Ended: minted.Logins(s.Loaded, revoked)}
+	known := slice.Group(revoked, func(i keydir.Issued) string { return i.User })
+	usersByAccount := slice.Map(sorted.Values(set.Users), func(l jwt.RevocationList) []string { return sorted.Keys(l) })
+	for _, user := range sorted.Set(usersByAccount...) {
 		if known[user] == nil {
-			e.Ended = append(e.Ended, apply.Login{Key: user})
+			entry.Ended = append(entry.Ended, apply.Login{Key: user})
 		}
 	}
 	for _, key := range sorted.Set(sorted.Values(set.Signers)...) {
-		e.Items = append(e.Items, apply.Item{Mark: apply.Remove, Kind: provision.KindKey, Name: key, Effect: apply.Change})
+		entry.Items = append(entry.Items, apply.Item{Mark: apply.Remove, Kind: provision.KindKey, Name: key, Effect: apply.Change})
 	}
-	return e
+	return entry
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// Overprivileged plans to revoke the credentials that have more than the space's contract gives. A later credential of the same key stays
-// valid. It names the users who would have no credential left.
+// Overprivileged plans to revoke the credentials that have more permissions than the space's contract gives. A later credential of the same key
+// stays valid. Overprivileged prints the users who would have no credential left.
 func Overprivileged(s *space.Space) (*space.Change, error) {
 	all, err := minted.OverprivilegedIn(s.Dir, s.Name, s.Env.Now())
 	if err != nil {
@@ -23,11 +23,11 @@ func Overprivileged(s *space.Space) (*space.Change, error) {
 	}
 	warnOfRecords(s)
 	set := keydir.RevocationSet{Users: map[string]jwt.RevocationList{}, Exact: true}
-	for _, o := range all {
-		if set.Users[o.Account] == nil {
-			set.Users[o.Account] = jwt.RevocationList{}
+	for _, cred := range all {
+		if set.Users[cred.Account] == nil {
+			set.Users[cred.Account] = jwt.RevocationList{}
 		}
-		set.Users[o.Account].Revoke(o.User, time.Unix(o.IssuedAt, 0))
+		set.Users[cred.Account].Revoke(cred.User, time.Unix(cred.IssuedAt, 0))
 	}
 	for _, name := range lockedOut(s, all, set) {
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s needs a new credential\n", name)
@@ -42,13 +42,13 @@ func Overprivileged(s *space.Space) (*space.Change, error) {
 	return change, nil
 }
 
-// lockedOut names the users of the overprivileged credentials who have no other one in the same account after the revocation.
+// lockedOut returns the users of the overprivileged credentials who have no other credential in the same account after the revocation.
 func lockedOut(s *space.Space, all []minted.Overprivileged, set keydir.RevocationSet) (names []string) {
 	remaining := slices.DeleteFunc(minted.Valid(s.Loaded, s.Env.Now()), set.Revokes)
 	holders := minted.HoldersOf(s.Contract, remaining)
-	for _, o := range all {
-		if !holders.Replaced(o.Issued) || holders.Anonymous(o.Issued) {
-			names = append(names, o.Name)
+	for _, cred := range all {
+		if !holders.Replaced(cred.Issued) || holders.Anonymous(cred.Issued) {
+			names = append(names, cred.Name)
 		}
 	}
 	return sorted.Set(names)

@@ -30,10 +30,10 @@ func changeOf(s *space.Space, set keydir.RevocationSet) (*space.Change, error) {
 // resolved is a revocation set with the records that it was derived from.
 type resolved struct {
 	set     keydir.RevocationSet
-	records []keydir.Issued // the log names the credentials among them that the set revokes
+	records []keydir.Issued // the change log names each of these credentials that the set revokes
 }
 
-// planOf shows what a revocation set changes, and what else the servers lack.
+// planOf returns the plan of a revocation set. The plan also lists earlier changes that were not pushed to the servers yet.
 func planOf(s *space.Space, set keydir.RevocationSet) (*provision.Plan, error) {
 	var inspected []space.AccountState
 	for _, name := range s.Topology.Accounts {
@@ -75,7 +75,7 @@ func inspect(s *space.Space, name string, set keydir.RevocationSet) (space.Accou
 	if len(acc.Diff) > 0 {
 		acc.Change = keydir.Update
 	}
-	_, err = s.Dir.PlanAccount(spec.AccountSpec) // it refuses to remove the directory's own keys
+	_, err = s.Dir.PlanAccount(spec.AccountSpec) // PlanAccount refuses to remove the directory's own keys
 	return acc, err
 }
 
@@ -83,19 +83,19 @@ func inspect(s *space.Space, name string, set keydir.RevocationSet) (space.Accou
 // servers that have answered, then to the directory's other brokers, and last to the servers that are slow.
 func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 	var entry changelog.Entry
-	w := s.Writer()
-	err := w.Revoke(s.Env.Context, func() (keydir.RevocationSet, error) {
+	writer := s.Writer()
+	err := writer.Revoke(s.Env.Context, func() (keydir.RevocationSet, error) {
 		if err := s.ReadRecord(); err != nil { // a move may have begun
 			return keydir.RevocationSet{}, err
 		}
-		r, err := resolve()
-		entry = logEntry(s, r.set, r.records)
-		if s.Request.Detached { // only the revocation set is saved, so it carries the entry
+		result, err := resolve()
+		entry = logEntry(s, result.set, result.records)
+		if s.Request.Detached { // this run may save only the revocation set, so the set carries the log entry
 			entry.Late = true
-			line, _ := entry.Line(s.Env.Now()) // it has only texts and numbers
-			r.set.Log = string(line)
+			line, _ := entry.Line(s.Env.Now()) // cannot fail: the entry has only strings and numbers
+			result.set.Log = string(line)
 		}
-		return r.set, err
+		return result.set, err
 	})
 	if err != nil {
 		return err
@@ -103,13 +103,13 @@ func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 	if !entry.Late && len(entry.Ended)+len(entry.Items) > 0 {
 		changelog.Warn(s.Env.Notes, changelog.Append(record.Folder(s.Dir, s.Name), s.Env.Now(), entry))
 	}
-	v := &s.Servers
-	if err := target.InTurn(v.AwaitOwnBroker, v.PushToLinked, v.PushToRest, v.NoteSilent); err != nil {
+	servers := &s.Servers
+	if err := target.InTurn(servers.AwaitOwnBroker, servers.PushToLinked, servers.PushToRest, servers.NoteSilent); err != nil {
 		return err
 	}
-	if s.Servers.Result.Superseded != nil || s.Servers.Result.SystemAhead && w.RevokesInSystem() {
-		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s is out of date, so only the servers have the revocation; the next run from the current copy records it\n",
-			show.Path(s.Request.Dir))
+	if s.Servers.Result.Superseded != nil || s.Servers.Result.SystemAhead && writer.RevokesInSystem() {
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s is out of date, so only the servers have the revocation; "+
+			"the next run from the current copy records it\n", show.Path(s.Request.Dir))
 	}
 	return nil
 }

@@ -21,9 +21,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// User plans to revoke a user. Open the space [ToRevoke].
-// arg is a public key, a .creds or .jwt file, the name of a policy's user, or "*" for all users. An empty
-// account means every account that the user may be in.
+// User plans to revoke a user in a space that was opened with [space.ToRevoke]. arg is a public key, a .creds or .jwt file, a user's name, or "*"
+// for all users. An empty account means every account that the user may be in.
 func User(s *space.Space, arg, account string) (*space.Change, error) {
 	r := &Revocation{User: arg}
 	change, err := Users(s, []*Revocation{r}, account, false)
@@ -37,14 +36,14 @@ func User(s *space.Space, arg, account string) (*space.Change, error) {
 
 // Revocation is one argument of [Users] and its result.
 type Revocation struct {
-	User   string // in any form that Revoke accepts
+	User   string // in any form that [User] accepts
 	Needed bool   // the user was not revoked yet
-	Err    error  // why the user is left out of the change or, after Apply, may have other credentials
+	Err    error  // why the change leaves the user out; after Apply, also why the user may still have valid credentials
 
 	target revokeTarget
 }
 
-// Users is [User] for many users, with one push of each account. If stop is true, it skips all users after the first failure.
+// Users plans to revoke many users as [User] does, with one push of each account. With stop, it skips all users after the first failure.
 func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space.Change, error) {
 	chosen, err := s.ChosenAccounts(account)
 	if err != nil {
@@ -68,11 +67,11 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 	if err != nil {
 		return nil, err
 	}
-	elsewhere := usersElsewhere(s, planned.records)
+	checkOtherSpaces := usersElsewhere(s, planned.records)
 	for _, r := range all {
 		r.Needed = r.isIn(set)
-		if s.Request.PlanOnly && r.Err == nil { // otherwise the search must not delay the revocation
-			r.Err = elsewhere(r.User)
+		if s.Request.PlanOnly && r.Err == nil { // a real run searches after the push, so as not to delay the revocation
+			r.Err = checkOtherSpaces(r.User)
 		}
 	}
 	resolveAgain := func() (resolved, error) {
@@ -94,11 +93,11 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 		keydir.WarnOfRevocations(s.Env.Notes, s.Dir, s.Name, s.Servers.MaxPayload())
 		for _, r := range all {
 			if r.Err == nil {
-				r.Err = cmp.Or(confirm(s, r, everywhere), elsewhere(r.User))
+				r.Err = cmp.Or(confirm(s, r, everywhere), checkOtherSpaces(r.User))
 			}
 		}
 		return nil
-	}), noteOthers(s, union, planned.records)
+	}), noteOtherCredentials(s, union, planned.records)
 }
 
 // isIn reports whether a revocation set revokes one of the user's keys.
@@ -109,20 +108,20 @@ func (r *Revocation) isIn(set keydir.RevocationSet) bool {
 	})
 }
 
-// noteIssuers says that the plane or the callout still admits the revoked users with their secrets or tokens.
+// noteIssuers warns that the plane or the callout still admits the revoked users with their secrets or tokens.
 func noteIssuers(s *space.Space, t revokeTarget) {
 	if s.Info.Plane { // the plane rewrites its logins file at each start, so a rule there would not last
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the principal's secrets and login tokens stay valid; revoke them with cotalctl login revoke NAME")
 	} else if s.Info.Callout {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: "+apply.TokensStay)
 		if slices.Contains(t.users, jwt.All) {
-			fmt.Fprintln(s.Env.Notes, "cotalctl: note: if the callout has a reader, logins that require an entry fail until cotalctl callout provision renews it")
+			fmt.Fprintln(s.Env.Notes, "cotalctl: note: if the callout has a reader, logins that require an entry fail until "+
+				"cotalctl callout provision renews it")
 		}
 	}
 }
 
-// warnOfRecords prints the warnings for a revocation that searches the records. A plan also gets one for each condition that would make
-// the revocation fail.
+// warnOfRecords warns if the records that a revocation searches may be incomplete. For a plan, it also warns of what would fail the revocation.
 func warnOfRecords(s *space.Space) {
 	facts := s.Facts()
 	rules := []condition.Rule{condition.Warn}
@@ -137,7 +136,8 @@ func warnOfRecords(s *space.Space) {
 	}
 }
 
-// confirm fails unless a revocation has shut its user out. A name covers only the keys that the directory knows.
+// confirm fails if a user who was revoked by name may still log in, because a name covers only the keys that the directory knows. After a revocation
+// of all users in all accounts, confirm closes the unrecorded period.
 func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	done := "the recorded credentials of " + r.User + " are revoked"
 	switch {
@@ -158,8 +158,7 @@ func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	return err
 }
 
-// usersElsewhere returns a function that fails for a key which is not among the space's records, but on record in another space of the
-// directory. Revoking it here shuts nobody out.
+// usersElsewhere returns a function that fails for a key which only another space of the directory has on record: revoking it here has no effect.
 func usersElsewhere(s *space.Space, own []keydir.Issued) func(user string) error {
 	here := slice.Group(own, func(i keydir.Issued) string { return i.User })
 	spaceOf := sync.OnceValue(func() map[string]string {
@@ -178,16 +177,16 @@ func usersElsewhere(s *space.Space, own []keydir.Issued) func(user string) error
 		if here[user] != nil || !nkeys.IsValidPublicUserKey(user) || cmp.Or(spaceOf()[user], s.Name) == s.Name {
 			return nil
 		}
-		return exit.Refused(fmt.Errorf("user %s has a credential of space %s, which a revocation in space %s does not end", user, spaceOf()[user], s.Name),
-			"run it again with --space "+spaceOf()[user])
+		return exit.Refused(fmt.Errorf("user %s has a credential of space %s, which a revocation in space %s does not end",
+			user, spaceOf()[user], s.Name), "run it again with --space "+spaceOf()[user])
 	}
 }
 
 // ErrStopped is the error of a revocation that was left out because an earlier one failed.
 var ErrStopped = errors.New("an earlier one failed")
 
-// noteOthers lists the other credentials of the revoked users. These have their own keys, so they keep working.
-func noteOthers(s *space.Space, t revokeTarget, records []keydir.Issued) error {
+// noteOtherCredentials prints the other credentials of users who were revoked by file. These have their own keys, so they keep working.
+func noteOtherCredentials(s *space.Space, t revokeTarget, records []keydir.Issued) error {
 	if len(t.given) == 0 {
 		return nil
 	}
@@ -198,42 +197,41 @@ func noteOthers(s *space.Space, t revokeTarget, records []keydir.Issued) error {
 		if recorded := onRecord[cred.User]; recorded != nil { // a record also has the user's name
 			cred = recorded[0]
 		}
-		if same, unsure := holders.Same(cred); !holders.Anonymous(cred) {
+		if !holders.Anonymous(cred) {
+			same, unsure := holders.Same(cred)
 			others = slices.Concat(others, same, unsure)
 		}
 	}
 	others, err := minted.StillValid(s.Dir, s.Name, slice.Filter(others, func(i keydir.Issued) bool { return !slices.Contains(t.users, i.User) }))
 	if len(others) > 0 {
-		keys := minted.Keys(others)
-		fmt.Fprintf(s.Env.Notes, "cotalctl: note: the user has other credentials, which stay valid: %s\n", strings.Join(keys, ", "))
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: the user has other credentials, which stay valid: %s\n", strings.Join(minted.Keys(others), ", "))
 	}
 	return err
 }
 
-// SigningKey removes a signing key that another program or an attacker added, which invalidates all users that it signed. An empty account
-// means all accounts.
+// SigningKey plans to remove a signing key that another program or an attacker added, which invalidates its users. account "" means all accounts.
 func SigningKey(s *space.Space, key, account string) (*space.Change, error) {
 	names, err := s.ChosenAccounts(account)
 	if err != nil {
 		return nil, err
 	}
-	denial := keydir.RevocationSet{Signers: map[string][]string{}}
+	set := keydir.RevocationSet{Signers: map[string][]string{}}
 	for _, name := range names {
 		a, err := s.Account(name)
 		if err != nil {
 			return nil, err
 		}
-		r, err := s.Dir.Rotation(s.Name, a.Account)
+		rotation, err := s.Dir.Rotation(s.Name, a.Account)
 		if err != nil {
 			return nil, err
 		}
-		if r != nil && r.Old == key {
+		if rotation != nil && rotation.Old == key {
 			return nil, exit.Refused(fmt.Errorf("signing key %s is the one that this directory is replacing", key),
 				"finish the rotation: cotalctl rotate signing-key --remove-old")
 		}
-		denial.Signers[a.Public] = []string{key}
+		set.Signers[a.Public] = []string{key}
 	}
-	return changeOf(s, denial)
+	return changeOf(s, set)
 }
 
 // Credentials revokes credentials at once, and fails unless every server has the revocation.
@@ -245,7 +243,7 @@ func Credentials(s *space.Space, records []keydir.Issued) error {
 	}
 	planned, err := resolve()
 	if err == nil {
-		_, err = planOf(s, planned.set) // it refuses an account that would be too large
+		_, err = planOf(s, planned.set) // planOf refuses an account that would be too large
 	}
 	if err != nil {
 		return err

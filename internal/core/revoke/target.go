@@ -25,7 +25,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// revokeTarget is whom the arguments of a revocation stand for.
+// revokeTarget holds the users that the arguments of a revocation stand for.
 type revokeTarget struct {
 	users  []string        // public keys, or "*"; sorted
 	given  []keydir.Issued // the credentials in the files that were named
@@ -35,12 +35,12 @@ type revokeTarget struct {
 
 // resolver finds the users that an argument stands for. It reads the accounts once, however many users are revoked.
 type resolver struct {
-	space   *space.Space
-	chosen  []string // the names of the accounts to revoke in
-	records []keydir.Issued
-	roster  *keydir.Roster
+	space       *space.Space
+	chosen      []string // the names of the accounts to revoke in
+	records     []keydir.Issued
+	listedUsers *keydir.Roster // the users whom the policy lists
 
-	named     []keydir.Issued // the credentials that have a name, with a listed user's expired ones: apply would renew those
+	named     []keydir.Issued // the credentials that have a name; includes expired ones of listed users, because apply would renew them
 	users     func() *minted.Users
 	accountOf map[string]string // the names of the space's accounts, by public key
 }
@@ -59,7 +59,7 @@ func newResolver(s *space.Space, chosen []string) (*resolver, error) {
 		return nil, err
 	}
 	hasName := func(i keydir.Issued) bool { return i.Name != "" || i.Alias != "" }
-	return &resolver{space: s, chosen: chosen, records: records, roster: listed, accountOf: accountOf,
+	return &resolver{space: s, chosen: chosen, records: records, listedUsers: listed, accountOf: accountOf,
 		named: slice.Filter(append(listed.Records(), records...), hasName),
 		users: sync.OnceValue(func() *minted.Users { return minted.UsersOf(s.Contract, records) })}, nil
 }
@@ -67,54 +67,53 @@ func newResolver(s *space.Space, chosen []string) (*resolver, error) {
 // refreshed returns a new resolver if the listed users have changed, and otherwise r.
 func (r *resolver) refreshed() (*resolver, error) {
 	listed, err := r.space.Dir.Roster(r.space.Name)
-	if err != nil || reflect.DeepEqual(listed, r.roster) {
+	if err != nil || reflect.DeepEqual(listed, r.listedUsers) {
 		return r, err
 	}
 	return newResolver(r.space, r.chosen)
 }
 
-// resolveAll sets the target or the error of each revocation, and returns the union of the targets. With stop, those after the first error
-// are left out.
+// resolveAll sets each revocation's target or error, and returns the union of the targets. With stop, all after the first error get [ErrStopped].
 func (r *resolver) resolveAll(all []*Revocation, stop bool) (union revokeTarget) {
 	stopped := false
-	for _, one := range all {
+	for _, rev := range all {
 		if stopped {
-			one.Err = ErrStopped
+			rev.Err = ErrStopped
 			continue
 		}
-		one.target, one.Err = r.targetOf(one.User)
-		stopped = stop && one.Err != nil
-		union.users = append(union.users, one.target.users...)
-		union.given = append(union.given, one.target.given...)
+		rev.target, rev.Err = r.targetOf(rev.User)
+		stopped = stop && rev.Err != nil
+		union.users = append(union.users, rev.target.users...)
+		union.given = append(union.given, rev.target.given...)
 	}
 	union.users = sorted.Set(union.users)
 	return union
 }
 
-// targetOf takes an argument for "*" or a public key, else for a file, else for a name. With an error the target is empty.
+// targetOf tries to read arg as "*" or a public key, then as a file, then as a name. After an error, the target is empty.
 func (r *resolver) targetOf(arg string) (revokeTarget, error) {
 	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
 		return revokeTarget{users: []string{arg}}, nil
 	}
 
-	var noFile error
+	var fileErr error
 	if mayBeFile := strings.ContainsAny(arg, "./"); mayBeFile {
 		t, err := r.inFile(arg)
 		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENAMETOOLONG) {
 			return t, err
 		}
-		noFile = err
+		fileErr = err
 	}
 
 	t, err := r.byNameOrID(arg)
 	switch {
 	case err != nil || len(t.users) > 0:
 		return t, err
-	case noFile != nil:
-		return revokeTarget{}, exit.Failed(noFile, "no unexpired credential on record has that name either; "+r.whoKnows(arg))
+	case fileErr != nil:
+		return revokeTarget{}, exit.Failed(fileErr, "no unexpired credential on record has that name either; "+r.unknownNameHint(arg))
 	}
 	return revokeTarget{}, exit.Usage(fmt.Errorf("%q is not a public user key, a .creds or .jwt file, \"*\", a public signing key, "+
-		"or the name of a user with an unexpired credential", arg), r.whoKnows(arg))
+		"or the name of a user with an unexpired credential", arg), r.unknownNameHint(arg))
 }
 
 func (r *resolver) inFile(path string) (revokeTarget, error) {
@@ -123,14 +122,14 @@ func (r *resolver) inFile(path string) (revokeTarget, error) {
 		return revokeTarget{}, err
 	}
 	for _, cred := range creds {
-		if err := r.checkOurs(cred); err != nil {
+		if err := r.checkInSpace(cred); err != nil {
 			return revokeTarget{}, err
 		}
 	}
 	return revokeTarget{users: minted.Keys(creds), given: creds}, nil
 }
 
-// byNameOrID also takes the id with which a user of a policy was minted, as in web.alice@example.com.
+// byNameOrID finds a user by name, or by the id with which a policy's user was minted, as in web.alice@example.com.
 func (r *resolver) byNameOrID(name string) (revokeTarget, error) {
 	named, err := r.byName(name)
 	profile, _, _ := strings.Cut(name, ".")
@@ -157,14 +156,14 @@ func (r *resolver) byName(name string) (revokeTarget, error) {
 	var unsure []keydir.Issued
 	for _, cred := range slices.Clone(creds) { // the user may have credentials with other tags, and so with another name
 		same, maybe := r.users().Same(cred)
-		creds = append(creds, slice.Filter(same, func(i keydir.Issued) bool { return !r.passedOn(i) })...)
+		creds = append(creds, slice.Filter(same, func(i keydir.Issued) bool { return !r.keyReassigned(i) })...)
 		unsure = append(unsure, maybe...)
 	}
 	for _, cred := range creds {
-		if cred.Account == r.space.Dir.SystemAccount() { // its key may have been replaced since, which has ended it
+		if cred.Account == r.space.Dir.SystemAccount() { // skip the check: its signing key may have been replaced, which invalidated it
 			continue
 		}
-		if err := r.checkOurs(cred); err != nil {
+		if err := r.checkInSpace(cred); err != nil {
 			return revokeTarget{}, err
 		}
 	}
@@ -174,7 +173,7 @@ func (r *resolver) byName(name string) (revokeTarget, error) {
 // recordsOf finds the credentials of a name, whether apply or mint has issued them.
 func (r *resolver) recordsOf(name string) ([]keydir.Issued, error) {
 	if !r.space.Contract.Policy {
-		return r.recordsCalled(name)
+		return r.contractRecordsOf(name)
 	}
 	alias := name
 	for _, i := range r.named {
@@ -184,18 +183,18 @@ func (r *resolver) recordsOf(name string) ([]keydir.Issued, error) {
 	}
 	return slice.Filter(r.named, func(i keydir.Issued) bool {
 		hasName := i.Name == name || i.Name == alias || i.Alias == name
-		return hasName && name != "" && !r.passedOn(i)
+		return hasName && name != "" && !r.keyReassigned(i)
 	}), nil
 }
 
-// passedOn reports whether a credential's key now belongs to another listed user.
-func (r *resolver) passedOn(i keydir.Issued) bool {
-	holder := r.roster.NameOf(i.User)
+// keyReassigned reports whether a credential's key now belongs to another listed user.
+func (r *resolver) keyReassigned(i keydir.Issued) bool {
+	holder := r.listedUsers.NameOf(i.User)
 	return holder != "" && holder != i.Name
 }
 
-// checkOurs fails unless a credential belongs to one of the chosen accounts or to the space's system keys.
-func (r *resolver) checkOurs(cred keydir.Issued) error {
+// checkInSpace fails unless a credential belongs to one of the chosen accounts or to the space's system keys.
+func (r *resolver) checkInSpace(cred keydir.Issued) error {
 	account, inSpace := r.accountOf[cred.Account]
 	switch {
 	case inSpace && slices.Contains(r.chosen, account), r.space.SignedBySystemKey(cred):
@@ -203,7 +202,8 @@ func (r *resolver) checkOurs(cred keydir.Issued) error {
 	case inSpace:
 		return exit.Refused(fmt.Errorf("user %s is not in account %s", cred.User, r.chosen[0]), "leave --account out")
 	case cred.Account == r.space.Dir.SystemAccount():
-		return exit.Refused(fmt.Errorf("user %s is in the system account, not in space %s", cred.User, r.space.Name), condition.HowToReplaceSystem(r.space.Dir))
+		return exit.Refused(fmt.Errorf("user %s is in the system account, not in space %s", cred.User, r.space.Name),
+			condition.HowToReplaceSystem(r.space.Dir))
 	}
 	return exit.Refused(fmt.Errorf("user %s is in account %s, which does not belong to space %s", cred.User, cred.Account, r.space.Name),
 		"name its space with --space, or its directory with --dir")

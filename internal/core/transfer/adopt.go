@@ -15,70 +15,72 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// Adopt plans to go on with a stale directory, because the copy that changed the accounts is lost. It keeps that copy's revocations, and
-// brings back no signing key that the servers have dropped.
+// Adopt plans to continue with a superseded directory, because the copy of it that last changed the accounts is lost. The change keeps the lost
+// copy's revocations, and brings back no signing key that the servers have dropped.
 func Adopt(s *space.Space) (*space.Change, error) {
 	if !s.Provisioned() {
 		return nil, exit.Usage(fmt.Errorf("there is no space %s to adopt", s.Name), "leave --adopt out")
 	}
-	own, heldOf := map[string]*keydir.Account{}, map[string][]string{}
-	var outdated error
+	stored, serverJWTsOf := map[string]*keydir.Account{}, map[string][]string{}
+	var superseded error
 	for _, name := range s.Topology.Accounts {
-		a, held, err := s.AccountWithServerJWTs(name)
+		a, serverJWTs, err := s.AccountWithServerJWTs(name)
 		if err == nil {
-			err = s.Dir.CheckSigned(a, held) // CheckCurrent ignores the revisions of another operator
+			err = s.Dir.CheckSigned(a, serverJWTs) // CheckCurrent ignores the revisions of another operator
 		}
 		if err != nil {
 			return nil, err
 		}
-		own[name], heldOf[name], outdated = a, held, cmp.Or(outdated, s.Dir.CheckCurrent(a, held))
+		stored[name], serverJWTsOf[name] = a, serverJWTs
+		superseded = cmp.Or(superseded, s.Dir.CheckCurrent(a, serverJWTs))
 	}
-	if !errors.Is(outdated, keydir.ErrSuperseded) {
-		return s.AccountChange(space.NewPlan(s.Name), s.Servers.PushAndVerify), outdated
+	if !errors.Is(superseded, keydir.ErrSuperseded) {
+		return s.AccountChange(space.NewPlan(s.Name), s.Servers.PushAndVerify), superseded
 	}
 	since := s.Env.Now()
 	var actions []provision.Action
-	var gone []string
+	var removedKeys []string
 	for _, name := range s.Topology.Accounts {
-		a, held := own[name], heldOf[name]
+		a, serverJWTs := stored[name], serverJWTsOf[name]
 		since = time.Unix(min(since.Unix(), a.Claims.IssuedAt), 0)
 		action := provision.Action{Kind: provision.KindAccount, Name: s.AccountLabel(name), Account: name, Action: provision.Update,
 			Diff: []string{"gets this directory's permissions, and keeps all revocations"}}
-		newest, _ := s.Dir.Newest(a, held, s.Env.Now())
+		newest, _ := s.Dir.Newest(a, serverJWTs, s.Env.Now())
 		for _, key := range sorted.Keys(a.Claims.SigningKeys) {
 			if newest != "" && !keydir.SignedBy(newest, key) {
-				gone, action.Diff = append(gone, key), append(action.Diff, "signing key "+key+" stays removed")
+				removedKeys = append(removedKeys, key)
+				action.Diff = append(action.Diff, "signing key "+key+" stays removed")
 			}
 		}
 		actions = append(actions, action)
 	}
-	return s.AccountChange(space.NewPlan(s.Name, actions...), func() error { return adopt(s, since, gone) }), nil
+	return s.AccountChange(space.NewPlan(s.Name, actions...), func() error { return adopt(s, since, removedKeys) }), nil
 }
 
-// adopt raises the revisions last, so that the directory is still superseded after a kill. gone are the signing keys that the servers lack.
-func adopt(s *space.Space, since time.Time, gone []string) error {
+// adopt raises the revisions last, so that the directory is still superseded after a kill. The servers have dropped removedKeys.
+func adopt(s *space.Space, since time.Time, removedKeys []string) error {
 	if err := space.BeginUnrecordedPeriod(s, since); err != nil {
 		return err
 	}
 	specs := space.NewSpecBuilder(s.Env, s.Loaded, space.AccountEdit{Adopt: true})
 	for _, name := range s.Topology.Accounts {
-		if err := replaceGone(s, specs, name, gone); err != nil {
+		if err := replaceRemovedKeys(s, specs, name, removedKeys); err != nil {
 			return err
 		}
 	}
-	s.Info.Scoped = slice.Filter(s.Info.Scoped, func(k keydir.ScopedKey) bool { return !slices.Contains(gone, k.Key) })
+	s.Info.Scoped = slice.Filter(s.Info.Scoped, func(k keydir.ScopedKey) bool { return !slices.Contains(removedKeys, k.Key) })
 	if err := s.WriteRecord(); err != nil {
 		return err
 	}
-	accountPlan, err := space.PlanAccounts(s, space.AccountEdit{Adopt: true, Dropped: gone})
+	accountPlan, err := space.PlanAccounts(s, space.AccountEdit{Adopt: true, Dropped: removedKeys})
 	if err != nil {
 		return err
 	}
 	return accountPlan.Sync()
 }
 
-// replaceGone rotates an account's signing key, in the directory only, until none of its unscoped keys is in gone.
-func replaceGone(s *space.Space, specs *space.SpecBuilder, name string, gone []string) error {
+// replaceRemovedKeys rotates an account's signing key, in the directory only, until none of its unscoped keys is in removedKeys.
+func replaceRemovedKeys(s *space.Space, specs *space.SpecBuilder, name string, removedKeys []string) error {
 	for {
 		account, err := s.Account(name)
 		if err != nil {
@@ -88,7 +90,7 @@ func replaceGone(s *space.Space, specs *space.SpecBuilder, name string, gone []s
 		if err != nil {
 			return err
 		}
-		if old := cmp.Or(rotation, &keydir.Rotation{}).Old; !slices.Contains(gone, account.Signing) && !slices.Contains(gone, old) {
+		if old := cmp.Or(rotation, &keydir.Rotation{}).Old; !slices.Contains(removedKeys, account.Signing) && !slices.Contains(removedKeys, old) {
 			return nil
 		}
 		spec := specs.Spec(name)

@@ -30,7 +30,7 @@ type contents struct {
 
 const (
 	contentsPart = "space.json"
-	maxContents  = 512 << 20 // bytes; an agent takes about 2,000
+	maxContents  = 512 << 20 // bytes; each Cotal agent takes about 2,000
 )
 
 func streamPart(account string, i int) string { return fmt.Sprintf("streams/%s/%d", account, i) }
@@ -47,48 +47,48 @@ func backupRound(s snapshot.Stream) int {
 	return 2
 }
 
-// Export writes the space into a backup and commits it. The caller aborts the backup after an error. It also works after [Block].
+// Export writes the space into a backup and commits it. The caller aborts the backup after an error. Export also works after [Block].
 func Export(s *space.Space, w *backup.Writer) (backup.Manifest, error) {
-	if note, err := s.Dir.Restoring(s.Name); err != nil || note != nil && note.Stage < keydir.RestoreProven {
-		return backup.Manifest{}, cmp.Or(err, record.Record{s.Info, s.Request.Dir, s.Name}.Here())
+	if progress, err := s.Dir.Restoring(s.Name); err != nil || progress != nil && progress.Stage < keydir.RestoreProven {
+		return backup.Manifest{}, cmp.Or(err, record.Record{SpaceInfo: s.Info, Dir: s.Request.Dir, Space: s.Name}.Here())
 	}
-	err := s.Dir.SignerReady() // before the long copy
+	err := s.Dir.SignerReady() // fail now, not after the long copy
 	if err != nil {
 		return backup.Manifest{}, err
 	}
-	var all contents
-	if all.Streams, err = takeStreams(s, w); err != nil {
+	var content contents
+	if content.Streams, err = takeStreams(s, w); err != nil {
 		return backup.Manifest{}, err
 	}
-	m := backup.Manifest{Space: s.Name, ID: w.ID, Contract: s.Contract.Name}
-	if all.Bundle, m.Accounts, err = readBundle(s, all.Streams); err != nil { // read last, to include revocations and keys added during the copy
-		return m, err
+	manifest := backup.Manifest{Space: s.Name, ID: w.ID, Contract: s.Contract.Name}
+	if content.Bundle, manifest.Accounts, err = readBundle(s, content.Streams); err != nil { // last, to include revocations and keys added meanwhile
+		return manifest, err
 	}
-	if m.InAgent, err = keysInAgent(s); err != nil {
-		return m, err
+	if manifest.InAgent, err = keysInAgent(s); err != nil {
+		return manifest, err
 	}
-	text, err := json.Marshal(all)
+	text, err := json.Marshal(content)
 	if err == nil && len(text) > maxContents {
 		err = fmt.Errorf("the files and durables of space %s have %d bytes, but the limit is %d", s.Name, len(text), maxContents)
 	}
 	if err != nil {
-		return m, err
+		return manifest, err
 	}
 	part, err := w.Part(contentsPart)
 	if err != nil {
-		return m, err
+		return manifest, err
 	}
 	_, err = part.Write(text)
 	if err := cmp.Or(err, part.Close()); err != nil {
-		return m, err
+		return manifest, err
 	}
 	operator, err := s.Dir.OperatorSigner()
 	if err != nil {
-		return m, err
+		return manifest, err
 	}
 	defer operator.Wipe()
-	m.Ended = s.Env.Now()
-	return m, w.Commit(m, operator)
+	manifest.Ended = s.Env.Now()
+	return manifest, w.Commit(manifest, operator)
 }
 
 func takeStreams(s *space.Space, w *backup.Writer) (Inventory, error) {
@@ -118,12 +118,12 @@ func takeStreams(s *space.Space, w *backup.Writer) (Inventory, error) {
 
 // readBundle reads the space's files after merging in the servers' account JWTs. It also lists the accounts for the manifest.
 func readBundle(s *space.Space, streams Inventory) (*keydir.Bundle, []backup.Account, error) {
-	own, err := s.Writer().InOrder()
+	all, err := s.Writer().InOrder()
 	if err != nil {
 		return nil, nil, err
 	}
 	var listed []backup.Account
-	for _, a := range own {
+	for _, a := range all {
 		if _, _, err := mergeServerChanges(s, a); err != nil {
 			return nil, nil, err
 		}
@@ -160,23 +160,22 @@ func manifestStreams(s *space.Space, streams []snapshot.Stream) []backup.Stream 
 	return out
 }
 
-// addContract adds the contract as it was provisioned to the bundle, in the place where every release looks for it, and points the record at
-// that copy.
+// addContract adds the provisioned contract to the bundle, at the path where every release looks, and points the bundle's record there.
 func addContract(s *space.Space, b *keydir.Bundle) error {
-	from, to := record.Record{b.Info, s.Request.Dir, s.Name}, record.RestoredContract
+	from, to := record.Record{SpaceInfo: b.Info, Dir: s.Request.Dir, Space: s.Name}, record.RestoredContract
 	if version, err := record.StoredVersion(from); err != nil {
 		return err
 	} else if version != "" {
 		from = record.AtVersion(from, version)
 	}
-	texts, policy := record.ContractFiles(from.Contract)
+	texts, isPolicy := record.ContractFiles(from.Contract)
 	if len(texts) == 0 {
 		return fmt.Errorf("the contract of space %s is not at %s", s.Name, from.Contract)
 	}
 	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return strings.HasPrefix(name, record.RestoredContract+"/") })
 	for name, text := range texts {
 		b.Files[path.Join(record.RestoredContract, name)] = text
-		if policy {
+		if isPolicy {
 			to = path.Join(record.RestoredContract, name)
 		}
 	}
@@ -184,24 +183,25 @@ func addContract(s *space.Space, b *keydir.Bundle) error {
 	return nil
 }
 
-// keysInAgent lists the keys of the operator and of the space's accounts whose seeds the directory does not have.
+// keysInAgent lists the keys of the operator and of the space's accounts that are in an ssh-agent. The directory has no seeds for them.
 func keysInAgent(s *space.Space) (found []backup.AgentKey, err error) {
-	note := func(role, public string) {
-		key, failed := keydir.AgentKey(s.Dir, public)
-		if err = errors.Join(err, failed); key != nil {
+	add := func(role, public string) {
+		key, keyErr := keydir.AgentKey(s.Dir, public)
+		err = errors.Join(err, keyErr)
+		if key != nil {
 			found = append(found, backup.AgentKey{Role: role, Key: public, Fingerprint: key.Fingerprint()})
 		}
 	}
-	own, err := s.Writer().InOrder()
-	note("the key of the operator", s.Dir.SignerKey())
-	for _, a := range own {
-		note("the key of account "+a.Name, a.Public)
+	all, err := s.Writer().InOrder()
+	add("the key of the operator", s.Dir.SignerKey())
+	for _, a := range all {
+		add("the key of account "+a.Name, a.Public)
 		for _, public := range sorted.Keys(a.Claims.SigningKeys) {
 			role := "a signing key of account " + a.Name
 			if scope := jwtplan.ScopeIn(a.Claims, public); scope != nil {
 				role = "the signing key of " + scope.Role
 			}
-			note(role, public)
+			add(role, public)
 		}
 	}
 	return found, err

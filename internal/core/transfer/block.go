@@ -16,78 +16,78 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// A shut account (see [Block]) accepts no connection, not even cotalctl's. cotalctl connects instead to a temporary account that
-// imports these subjects (ADR 102).
+// exportImport lists the subjects that a blocked account (see [Block]) exports and imports. A blocked account accepts no connection, not even
+// cotalctl's, so cotalctl reaches its streams from a temporary restore account.
 var exportImport = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks}, Out: snapshot.Delivery, In: snapshot.Chunks}
 
-const importPrefix = "shut."
+const importPrefix = "shut." // the restore account imports the services under this prefix
 
 // mergeServerChanges merges in the changes that other programs made to an account on the servers. It returns the account and the servers' JWTs.
 func mergeServerChanges(s *space.Space, a *keydir.Account) (*keydir.Account, []string, error) {
 	s.Writer().DropReadings()
-	held, err := s.Servers.JWTsOf(a.Public)
+	serverJWTs, err := s.Servers.JWTsOf(a.Public)
 	if err != nil {
 		return nil, nil, err
 	}
-	err = s.Update(func(r accounts.Locked) (err error) {
-		if a, err = s.Dir.Account(s.Name, a.Account); err == nil && a.HasNews(held) { // a revocation may have changed it
-			a, _, err = r.Ensure(accounts.RevocationSpec(a, keydir.RevocationSet{}, held, s.Env.Now()))
+	err = s.Update(func(locked accounts.Locked) (err error) {
+		if a, err = s.Dir.Account(s.Name, a.Account); err == nil && a.HasNews(serverJWTs) { // read again: a revocation may have changed a
+			a, _, err = locked.Ensure(accounts.RevocationSpec(a, keydir.RevocationSet{}, serverJWTs, s.Env.Now()))
 		}
 		return err
 	})
-	return a, held, err
+	return a, serverJWTs, err
 }
 
-// Block closes every connection of the space's accounts and admits no new ones, so clients keep retrying. It is idempotent. Open the space
-// ToMove, and set the Away mark first.
+// Block closes every connection of the space's accounts and admits no new ones, so clients keep retrying. It is idempotent. The caller opens the
+// space with [space.ToMove], and first marks it as migrating (see [SetMigrating]).
 func Block(s *space.Space) error {
-	own, err := s.Writer().InOrder()
+	all, err := s.Writer().InOrder()
 	if err != nil {
 		return err
 	}
-	for _, a := range slices.Backward(own) { // the callout first: without its service, logins would fail as unauthorized
-		a, held, err := mergeServerChanges(s, a)
+	for _, a := range slices.Backward(all) { // the callout first: without its service, logins would fail as unauthorized
+		a, serverJWTs, err := mergeServerChanges(s, a)
 		if err == nil {
-			err = pushBlocked(s, a.JWT, held, exportImport, nil)
+			err = pushBlocked(s, a.JWT, serverJWTs, exportImport, nil)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	for _, l := range s.Servers.Set.Links() {
-		if err := awaitEmpty(&s.Servers, l, own); err != nil {
+	for _, link := range s.Servers.Set.Links() {
+		if err := awaitEmpty(&s.Servers, link, all); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func pushBlocked(s *space.Space, accountJWT string, held []string, p keydir.Passage, visitor nkeys.KeyPair) error {
-	return s.Servers.WithRemedy(s.Writer().Block(s.Env.Context, accountJWT, held, p, visitor))
+func pushBlocked(s *space.Space, accountJWT string, serverJWTs []string, subjects keydir.Passage, restoreAccount nkeys.KeyPair) error {
+	return s.Servers.WithRemedy(s.Writer().Block(s.Env.Context, accountJWT, serverJWTs, subjects, restoreAccount))
 }
 
-// awaitEmpty waits until the accounts have no connections. Servers close them shortly after they accept the JWT.
-func awaitEmpty(v *space.Servers, l *accounts.Link, own []*keydir.Account) error {
-	return retry.For(v.Env.Context, v.Req.Timeout, 20*time.Millisecond, func() (again bool, err error) {
-		for ; len(own) > 0; own = own[1:] {
-			left, err := l.Connections(v.Env.Context, own[0].Public, false)
+// awaitEmpty waits until the accounts have no connections. A server closes them shortly after it accepts the blocking JWT.
+func awaitEmpty(servers *space.Servers, link *accounts.Link, pending []*keydir.Account) error {
+	return retry.For(servers.Env.Context, servers.Req.Timeout, 20*time.Millisecond, func() (again bool, err error) {
+		for ; len(pending) > 0; pending = pending[1:] {
+			open, err := link.Connections(servers.Env.Context, pending[0].Public, false)
 			if err != nil {
-				return false, connect.Explained("connections of account "+own[0].Name, err)
+				return false, connect.Explained("connections of account "+pending[0].Name, err)
 			}
-			if len(left) > 0 {
-				return true, exit.Failed(fmt.Errorf("account %s is closed to clients, but still has %d connections", own[0].Name, len(left)), "run it again")
+			if len(open) > 0 {
+				return true, exit.Failed(fmt.Errorf("account %s is closed to clients, but still has %d connections", pending[0].Name, len(open)),
+					"run it again")
 			}
 		}
 		return false, nil
 	})
 }
 
-// Unblock admits clients again, ends a verified import and clears the Away mark. It is idempotent, and fails if an import is not verified
-// yet.
+// Unblock admits clients again, finishes a restore and clears the migrating mark. It is idempotent, and refuses an unverified restore.
 func Unblock(s *space.Space) error {
-	note, err := s.Dir.Restoring(s.Name)
-	if err == nil && note != nil {
-		err = beginOpening(s, note)
+	progress, err := s.Dir.Restoring(s.Name)
+	if err == nil && progress != nil {
+		err = beginOpening(s, progress)
 	}
 	if err == nil {
 		err = unblockAccounts(s)
@@ -99,25 +99,25 @@ func Unblock(s *space.Space) error {
 		return err
 	}
 	s.Info.Away = ""
-	if note != nil {
-		return s.Dir.NoteRestored(s.Name, note.Backup)
+	if progress != nil {
+		return s.Dir.NoteRestored(s.Name, progress.Backup)
 	}
 	return s.Dir.NoteRestoring(s.Name, nil)
 }
 
 func unblockAccounts(s *space.Space) error {
-	own, err := s.Writer().InOrder()
+	all, err := s.Writer().InOrder()
 	if err != nil {
 		return err
 	}
-	for _, a := range own {
-		a, held, err := mergeServerChanges(s, a)
+	for _, a := range all {
+		a, serverJWTs, err := mergeServerChanges(s, a)
 		if err != nil {
 			return err
 		}
 		var token string
-		err = s.Update(func(r accounts.Locked) (err error) {
-			token, err = r.Unblock(a.Account, held)
+		err = s.Update(func(locked accounts.Locked) (err error) {
+			token, err = locked.Unblock(a.Account, serverJWTs)
 			return err
 		})
 		if err == nil {

@@ -1,7 +1,7 @@
-// Package transfer owns the backup and the restore of a space, and the steps of a move that touch a directory or a server.
+// Package transfer backs up and restores a space, and runs the steps of a move. It also adopts a superseded directory (adopt.go).
 //
-// Start in backup.go or restore.go. A restore blocks the space's accounts on the servers (block.go), copies the streams, and then admits
-// clients again. Its progress is in restoring.json, so the next run can finish a killed run.
+// Start in backup.go or restore.go. A restore blocks all connections to the space's accounts (block.go), copies the streams, and then admits clients
+// again. It saves its progress in restoring.json, so the next run can finish a killed run. "Import" means restore here.
 //
 // The package leaves the format and the encryption of a backup to space/backup, and the order of a move to tool/move. It must not replace
 // a stream that holds messages, and must not lose a revocation.

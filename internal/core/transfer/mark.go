@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// SetMigrating sets the Away mark of a space, or clears it if why is "". The caller holds the directory's lock.
+// SetMigrating sets the migrating mark ([keydir.SpaceInfo.Away]) of a space to why; "" clears it. The caller holds the directory's lock.
 func SetMigrating(env *space.Env, d *keydir.Dir, name, why string) error {
 	return space.WriterOf(env, d, name, 0).Update(env.Context, func(accounts.Locked) error {
 		info, err := d.Space(name)
@@ -21,12 +21,12 @@ func SetMigrating(env *space.Env, d *keydir.Dir, name, why string) error {
 	})
 }
 
-// Mark changes a space's Away mark from was to why. It fails if the space has any other mark.
+// Mark locks the directory, and changes a space's migrating mark from was to why. It fails if the space has any other mark.
 func Mark(env *space.Env, req space.Request, was, why string) error {
 	return space.Edit(env, req.Dir, retry.Limit(env.Context, req.Timeout), func(d *keydir.Dir) error {
 		info, err := d.Space(req.Name)
 		if err == nil && info.Away != was && info.Away != why {
-			err = record.Record{info, req.Dir, req.Name}.Here()
+			err = record.Record{SpaceInfo: info, Dir: req.Dir, Space: req.Name}.Here()
 		}
 		if err != nil {
 			return err

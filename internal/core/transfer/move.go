@@ -15,8 +15,8 @@ import (
 // ServerNames returns the names of the broker's servers, by id.
 func ServerNames(s *space.Space) map[string]string { return s.Servers.Home.Servers }
 
-// FitsOn runs Import's checks against a target broker before a backup exists, and returns the target's servers. It changes nothing, and
-// works after s is closed.
+// FitsOn runs the checks of [Import] against the destination of a move, before a backup exists. It returns the destination's [ServerNames]. It
+// changes nothing, and works after s is closed.
 func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]string, error) {
 	if err := space.CheckRunning(s.Env, to.Request); err != nil {
 		return nil, err
@@ -27,8 +27,8 @@ func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]str
 	}
 	keydir.NoteMaxPayload(bundle, s.Servers.MaxPayload())
 	to.PlanOnly, to.Away = true, true
-	there := space.NewSpace(s.Env, to.Request, space.ToRestore).WithContract(s.Name, s.Info, s.Contract, s.Topology)
-	defer there.Close()
+	dest := space.NewSpace(s.Env, to.Request, space.ToRestore).WithContract(s.Name, s.Info, s.Contract, s.Topology)
+	defer dest.Close()
 	rec, err := record.Read(to.Dir, s.Name)
 	if err != nil {
 		return nil, err
@@ -37,16 +37,16 @@ func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]str
 	if rec.Contract != "" {
 		progress.Before = &rec.SpaceInfo // the space exists there, so its streams have already reserved storage
 	}
-	there.Info.Replicas = cmp.Or(to.Replicas, there.Info.Replicas)
-	if streams, err = adaptStreams(there, to, streams); err != nil {
+	dest.Info.Replicas = cmp.Or(to.Replicas, dest.Info.Replicas)
+	if streams, err = adaptStreams(dest, to, streams); err != nil {
 		return nil, err
 	}
-	i := &importer{space: there, want: to, contents: contents{bundle, streams}, progress: progress}
-	if err := target.InTurn(there.OpenDir, i.checkNames, i.connect, i.checkPushes); err != nil {
+	i := &importer{space: dest, want: to, contents: contents{bundle, streams}, progress: progress}
+	if err := target.InTurn(dest.OpenDir, i.checkNames, i.connect, i.checkPushes); err != nil {
 		return nil, err
 	}
-	sameBroker := slices.ContainsFunc(sorted.Keys(ServerNames(s)), func(id string) bool { return ServerNames(there)[id] != "" })
-	if progress.Before == nil && !sameBroker { // the move itself drops an old copy, and refuses the same broker
+	sameBroker := slices.ContainsFunc(sorted.Keys(ServerNames(s)), func(id string) bool { return ServerNames(dest)[id] != "" })
+	if progress.Before == nil && !sameBroker { // the move itself drops an old copy of the space, and refuses to stay on the same broker
 		if err := i.checkAccounts(); err != nil {
 			return nil, err
 		}
@@ -54,24 +54,24 @@ func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]str
 	if _, err := i.checkServers(); err != nil {
 		return nil, err
 	}
-	return ServerNames(there), i.checkSystemKeys()
+	return ServerNames(dest), i.checkSystemKeys()
 }
 
-// Drop deletes the streams, keys and files of a space that is marked Away. Its accounts stay on the servers, closed. It may be repeated.
+// Drop deletes the streams, keys and files of a space that is marked as migrating. Its accounts stay on the servers, blocked. It is idempotent.
 func Drop(s *space.Space) error {
 	if s.Info.Away == "" {
 		return fmt.Errorf("space %s is in use", s.Name)
 	}
-	note, err := s.Dir.Restoring(s.Name)
+	progress, err := s.Dir.Restoring(s.Name)
 	if err != nil {
 		return err
 	}
-	if note == nil {
+	if progress == nil {
 		bundle, err := s.Dir.Bundle(s.Name)
 		if err != nil {
 			return err
 		}
-		note = &keydir.Restoring{Mark: s.Info.Away, Stage: keydir.RestoreProven, Seeds: sorted.Keys(bundle.Seeds)}
+		progress = &keydir.Restoring{Mark: s.Info.Away, Stage: keydir.RestoreProven, Seeds: sorted.Keys(bundle.Seeds)}
 	}
-	return undo(s, note)
+	return undo(s, progress)
 }

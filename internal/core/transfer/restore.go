@@ -18,12 +18,12 @@ import (
 // ImportRequest says where to restore a backup. Replicas 0 keeps the backup's numbers.
 type ImportRequest struct {
 	space.Request
-	Mark        string // the Away mark during the import; defaults to "it is being restored"
-	StayBlocked bool   // the caller ends the import with [Unblock]
+	Mark        string // the migrating mark during the restore (see [SetMigrating]); defaults to "it is being restored"
+	StayBlocked bool   // the caller finishes the restore with [Unblock]
 
 	EndCredentials bool // revoke everything that was issued before the restore
 	Unplaced       bool // restore the streams without their placements
-	Remembered     bool // the user has not named the request's Server
+	Remembered     bool // Server comes from an earlier run: the user did not name it
 }
 
 // importer restores a space from a backup.
@@ -35,18 +35,17 @@ type importer struct {
 
 	// What the restore has found out. Only [importer.plan] sets these fields.
 	progress *keydir.Restoring // the content of restoring.json, which lets a later run continue
-	resumed  bool              // an earlier run has touched the streams
-	spare    map[string]int64  // how far the restore may raise each account's limits on storage; nil on a cluster, which takes any limit
+	resumed  bool              // an earlier run has begun to change the streams
+	spare    map[string]int64  // by storage limit: the bytes that the restore may add for each account; nil on a cluster, which takes any limit
 }
 
-// Import verifies an unlocked backup and plans to restore its space. Running it again resumes a killed restore. The returned function
-// unlocks the directory.
+// Import verifies an unlocked backup and plans to restore its space, or to resume a killed restore. The returned function unlocks the directory.
 func Import(env *space.Env, req ImportRequest, r *backup.Reader) (*space.Change, func(), error) {
 	s, c, err := spaceOfBackup(env, req.Request, r)
 	if err != nil {
 		return nil, nil, err
 	}
-	s.Request.Away = true // checkDirectory checks the mark
+	s.Request.Away = true // open the space even if it is marked as migrating: checkDirectory checks the mark
 	i := &importer{space: s, want: req, backup: r, contents: c}
 	plan, err := i.plan()
 	if err != nil {
@@ -75,12 +74,12 @@ func (i *importer) plan() (_ *provision.Plan, err error) {
 		return nil, err
 	}
 	if i.progress.Keep {
-		if s.Loaded, i.Streams, err = i.withOwnContract(*i.progress.Before); err != nil {
+		if s.Loaded, i.Streams, err = i.withDirectoryContract(*i.progress.Before); err != nil {
 			return nil, err
 		}
 	}
 	i.noteExpired()
-	if err := target.InTurn(i.connect, i.checkOthers, i.checkPushes, i.checkAccounts); err != nil {
+	if err := target.InTurn(i.connect, i.checkOtherBrokers, i.checkPushes, i.checkAccounts); err != nil {
 		return nil, err
 	}
 	if i.spare, err = i.checkServers(); err != nil {
@@ -107,7 +106,7 @@ func Prepare(env *space.Env, req space.Request, r *backup.Reader) error {
 	return target.InTurn(s.OpenDir, s.WriteConfig)
 }
 
-// checkDirMade is [space.CheckDirMade] with another hint, and for a plan too.
+// checkDirMade refuses --server for a directory that does not exist yet. Unlike [space.CheckDirMade], it also refuses a plan.
 func (i *importer) checkDirMade() error {
 	if i.space.Request.Server == "" || !record.IsVacant(i.space.Request.Dir) {
 		return nil
@@ -116,22 +115,23 @@ func (i *importer) checkDirMade() error {
 		"and start the servers on the output of cotalctl broker config; under your own operator, add --prepare, --operator-key and --creds")
 }
 
-// checkEmbedded refuses replicas without a cluster. It can tell that for a new directory before that is made.
+// checkEmbedded refuses more than one replica on the embedded server. It also works before a new directory is made.
 func (i *importer) checkEmbedded() error {
-	embedded := i.space.Servers.Broker != nil || i.space.Request.Server == "" && record.IsVacant(i.space.Request.Dir)
-	if !embedded || i.space.Info.Replicas <= 1 {
+	s := i.space
+	embedded := s.Servers.Broker != nil || s.Request.Server == "" && record.IsVacant(s.Request.Dir)
+	if !embedded || s.Info.Replicas <= 1 {
 		return nil
 	}
-	return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s", i.space.Name, i.space.Info.Replicas, show.Path(i.space.Request.Dir)),
+	return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s", s.Name, s.Info.Replicas, show.Path(s.Request.Dir)),
 		"name the servers of a cluster with --server URL[,URL…], or restore with --replicas 1")
 }
 
-// connect finds the broker, runs the doctor, and counts the servers, which must all refuse clients of the space during the restore.
+// connect finds the broker and runs the doctor. It fails if a server is missing, because every server must block the space's clients.
 func (i *importer) connect() error {
 	if i.space.Dir == nil {
 		return nil
 	}
-	v := &i.space.Servers
-	check := func() error { return i.space.Check(condition.Restore) }
-	return target.InTurn(i.space.Start, i.checkEmbedded, i.space.CheckFitness, check, v.CheckAccess, v.LinkAll, v.Missed)
+	s, servers := i.space, &i.space.Servers
+	check := func() error { return s.Check(condition.Restore) }
+	return target.InTurn(s.Start, i.checkEmbedded, s.CheckFitness, check, servers.CheckAccess, servers.LinkAll, servers.Missed)
 }

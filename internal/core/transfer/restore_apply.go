@@ -22,15 +22,15 @@ import (
 
 // apply runs the steps of a restore. Each step can be repeated, and i.progress records the finished ones.
 func (i *importer) apply() error {
-	steps := []func() error{i.mark, i.unpack, i.clear, func() error { return i.space.WhileUnlocked(i.fill) }}
+	steps := []func() error{i.markMigrating, i.unpack, i.clearStreams, func() error { return i.space.WhileUnlocked(i.restoreStreams) }}
 	if i.progress.Stage >= keydir.RestoreProven {
-		keepFlags := func() error { return i.saveProgress(i.progress.Stage) }
-		steps = []func() error{keepFlags, i.refill}
+		saveFlags := func() error { return i.saveProgress(i.progress.Stage) } // this run may have added EndCredentials
+		steps = []func() error{saveFlags, i.refill}
 	}
 	if err := target.InTurn(steps...); err != nil || i.want.StayBlocked {
 		return err
 	}
-	err := target.InTurn(i.settleCredentials, i.repeatRevocations, func() error { return Unblock(i.space) })
+	err := target.InTurn(i.revokeOrNoteUnrecorded, i.repeatRevocations, func() error { return Unblock(i.space) })
 	if err != nil {
 		fmt.Fprintln(i.space.Env.Notes, "cotalctl: note: the streams are restored, but clients may be unable to connect until you run this again")
 	}
@@ -44,17 +44,18 @@ func (i *importer) partOf(account, stream string) string {
 func (i *importer) saveProgress(stage int) error {
 	i.progress.Stage = max(i.progress.Stage, stage)
 	write := func(d *keydir.Dir) error { return d.NoteRestoring(i.space.Name, i.progress) }
-	if !i.space.Dir.Locked() { // see [Space.WhileUnlocked]
+	if !i.space.Dir.Locked() { // see [space.Space.WhileUnlocked]
 		return space.Edit(i.space.Env, i.space.Dir.Path(), space.UntilFree, write)
 	}
 	return write(i.space.Dir)
 }
 
-// mark writes the progress note, the contract, and then the record with the Away mark. The contract comes before the record because a
-// starting broker loads the contract of every record.
-func (i *importer) mark() error {
+// markMigrating writes restoring.json, the contract, and then the space's record with the migrating mark. The contract comes before the record
+// because a starting broker loads the contract of every record.
+func (i *importer) markMigrating() (err error) {
+	s := i.space
 	for _, public := range sorted.Keys(i.Bundle.Seeds) {
-		if had, err := i.space.Dir.HasSeed(public); err != nil {
+		if had, err := s.Dir.HasSeed(public); err != nil {
 			return err
 		} else if !had && !slices.Contains(i.progress.Seeds, public) {
 			i.progress.Seeds = append(i.progress.Seeds, public)
@@ -63,38 +64,36 @@ func (i *importer) mark() error {
 	if err := i.saveProgress(keydir.RestoreFiles); err != nil {
 		return err
 	}
-	folder, replicas := filepath.Join(i.space.Dir.Path(), "spaces", i.space.Name), i.space.Info.Replicas
-	var err error
-	switch own, isOwn := strings.CutPrefix(i.space.Info.Contract, "./"); {
+	folder, replicas := filepath.Join(s.Dir.Path(), "spaces", s.Name), s.Info.Replicas
+	switch relative, inSpaceFolder := strings.CutPrefix(s.Info.Contract, "./"); {
 	case i.progress.Keep:
-		i.space.Info = *i.progress.Before
-	case isOwn:
-		i.space.Info.Contract, err = copyContract(i.Bundle, own, folder)
-	case record.ManagedByApply(record.Record{SpaceInfo: i.space.Info, Space: i.space.Name}):
-		_, err = copyContract(i.Bundle, filepath.Base(i.space.Info.Contract), folder)
+		s.Info = *i.progress.Before
+	case inSpaceFolder:
+		s.Info.Contract, err = copyContract(i.Bundle, relative, folder)
+	case record.ManagedByApply(record.Record{SpaceInfo: s.Info, Space: s.Name}):
+		_, err = copyContract(i.Bundle, filepath.Base(s.Info.Contract), folder)
 	}
 	if err != nil {
 		return err
 	}
-	i.space.Info.Away, i.space.Info.Replicas = i.progress.Mark, replicas
-	return i.space.WriteRecord()
+	s.Info.Away, s.Info.Replicas = i.progress.Mark, replicas
+	return s.WriteRecord()
 }
 
-// unpack writes the backup's files. It first makes the servers refuse connections to the new accounts, because server.conf may preload
-// those accounts as soon as the directory has them.
+// unpack writes the backup's files and blocks the accounts. It blocks new accounts first, since server.conf may preload them once they are written.
 func (i *importer) unpack() error {
 	if i.progress.Before == nil {
-		for id, c := range i.claims() {
-			held, err := i.space.Servers.JWTsOf(c.Subject)
+		for id, claims := range i.claims() {
+			serverJWTs, err := i.space.Servers.JWTsOf(claims.Subject)
 			if err == nil {
-				err = pushBlocked(i.space, i.Bundle.Accounts[id], held, exportImport, nil)
+				err = pushBlocked(i.space, i.Bundle.Accounts[id], serverJWTs, exportImport, nil)
 			}
 			if err != nil {
 				return err
 			}
 		}
 	}
-	if err := i.space.Update(func(r accounts.Locked) error { return r.Restore(i.Bundle, i.progress) }); err != nil {
+	if err := i.space.Update(func(locked accounts.Locked) error { return locked.Restore(i.Bundle, i.progress) }); err != nil {
 		return err
 	}
 	if i.progress.Before != nil {
@@ -105,10 +104,10 @@ func (i *importer) unpack() error {
 	return i.space.WriteConfig()
 }
 
-// clear deletes the streams that are not restored yet: empty ones, and partial ones from a killed run.
-func (i *importer) clear() error {
+// clearStreams deletes the streams that are not restored yet: empty ones, and partial ones from a killed run.
+func (i *importer) clearStreams() error {
 	if !i.resumed {
-		if err := i.checkEmpty(); errors.Is(err, errHoldsMessages) { // a client published before the account was shut
+		if err := i.checkEmpty(); errors.Is(err, errHoldsMessages) { // a client published before the account was blocked
 			return errors.Join(err, undo(i.space, i.progress))
 		} else if err != nil {
 			return err
@@ -120,21 +119,21 @@ func (i *importer) clear() error {
 	return deleteStreams(i.space, i.resumed, func(account, name string) bool { return !slices.Contains(i.progress.Done, i.partOf(account, name)) })
 }
 
-func deleteStreams(s *space.Space, cutOff bool, chosen func(account, name string) bool) error {
+func deleteStreams(s *space.Space, interrupted bool, chosen func(account, name string) bool) error {
 	return eachAccount(s, access{subjects: snapshot.Deleting()}, func(a *keydir.Account, c *snapshot.Client) error {
 		names, err := c.Names(s.Env.Context)
 		if err != nil {
 			return err
 		}
 		names = slices.DeleteFunc(names, func(name string) bool { return !chosen(a.Name, name) })
-		if cutOff {
+		if interrupted {
 			c.Settle(s.Env.Context, names)
 		}
-		return atOnce(s, len(names), func(ctx context.Context, n int) error { return c.Delete(ctx, names[n]) })
+		return inParallel(s, len(names), func(ctx context.Context, n int) error { return c.Delete(ctx, names[n]) })
 	})
 }
 
-// restoreRound returns a stream's place in the restore order: it comes before its mirrors and the streams that source from it.
+// restoreRound returns a stream's place in the restore order: mirrors and streams with sources come after the streams that they copy.
 func restoreRound(s snapshot.Stream) int {
 	if s.Copies() {
 		return 1
@@ -142,15 +141,15 @@ func restoreRound(s snapshot.Stream) int {
 	return 0
 }
 
-// fill restores the streams, and verifies those that an earlier run restored.
-func (i *importer) fill() error {
+// restoreStreams restores the streams, and verifies those that an earlier run restored.
+func (i *importer) restoreStreams() error {
 	done := slices.Clone(i.progress.Done)
-	proven := i.progress.Stage >= keydir.RestoreProven // clients may have changed those since
+	verified := i.progress.Stage >= keydir.RestoreProven // if so, clients may have changed the restored streams since
 	var mu sync.Mutex
-	wanted := access{snapshot.Restoring(), i.Streams, i.spare}
+	wanted := access{subjects: snapshot.Restoring(), streams: i.Streams, spare: i.spare}
 	err := inRounds(i.space, wanted, restoreRound, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
 		if slices.Contains(done, name) {
-			if proven {
+			if verified {
 				return nil
 			}
 			if got, err := c.Inspect(ctx, stream.Name); err == nil && stream.Kept().In(got) == nil {
@@ -190,24 +189,25 @@ func (i *importer) noteLosses(s snapshot.Stream, rewound []string) {
 			"nats-server %s does not have them\n", len(rewound), s.Name, rewound[0], s.Server)
 	}
 	if i.space.Servers.Broker != nil && s.Settings().Storage == "memory" && s.Kept().State.Messages > 0 {
-		fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: the messages of stream %s are in memory, and are lost when this command exits: no broker is running\n", s.Name)
+		fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: the messages of stream %s are in memory, and are lost when this command exits: "+
+			"no broker is running\n", s.Name)
 	}
 }
 
 // beginOpening records that clients may be admitted, after which the restore cannot be undone. It also creates the policy's keys in the
 // system account, which backups do not contain.
-func beginOpening(s *space.Space, note *keydir.Restoring) error {
-	if note.Stage < keydir.RestoreProven {
+func beginOpening(s *space.Space, progress *keydir.Restoring) error {
+	if progress.Stage < keydir.RestoreProven {
 		return exit.Refused(fmt.Errorf("the restore of space %s is not finished", s.Name), "run it again to continue, or abandon it")
 	}
-	note.Stage = keydir.RestoreOpening
-	if err := s.Dir.NoteRestoring(s.Name, note); err != nil {
+	progress.Stage = keydir.RestoreOpening
+	if err := s.Dir.NoteRestoring(s.Name, progress); err != nil {
 		return err
 	}
 	if err := space.AddPlaneCreds(s); err != nil {
 		return err
 	}
-	if err := space.RestoreAdmin(s); err != nil || note.Keep {
+	if err := space.RestoreAdmin(s); err != nil || progress.Keep {
 		return err
 	}
 	system, err := s.SystemKeys()
@@ -217,62 +217,62 @@ func beginOpening(s *space.Space, note *keydir.Restoring) error {
 	return system.Apply()
 }
 
-// ErrNoImport says that a space has no unfinished import.
+// ErrNoImport says that a space has no unfinished restore.
 var ErrNoImport = errors.New("no unfinished restore")
 
-// UndoImport removes everything that an unfinished import created. It fails once clients may have been admitted.
+// UndoImport removes everything that an unfinished restore created. It fails once clients may have been admitted.
 func UndoImport(env *space.Env, req space.Request) error {
-	none := exit.Refused(fmt.Errorf("space %s has %w", req.Name, ErrNoImport), "")
+	noRestore := exit.Refused(fmt.Errorf("space %s has %w", req.Name, ErrNoImport), "")
 	if rec, err := record.Read(req.Dir, req.Name); err != nil || rec.Away == "" {
-		return cmp.Or(err, none)
+		return cmp.Or(err, noRestore)
 	}
-	req.Away, req.Unread = true, true
+	req.Away, req.Unread = true, true // open the space although it is migrating, and even if its contract does not load
 	s, err := space.Open(env, req, space.ToUndoRestore)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	note, err := s.Dir.Restoring(s.Name)
+	progress, err := s.Dir.Restoring(s.Name)
 	switch {
-	case err != nil || note == nil:
-		return cmp.Or(err, none)
-	case note.Stage == keydir.RestoreOpening:
+	case err != nil || progress == nil:
+		return cmp.Or(err, noRestore)
+	case progress.Stage == keydir.RestoreOpening:
 		return exit.Refused(fmt.Errorf("space %s is restored, and clients may have used it", s.Name), "run the restore again to finish it")
 	}
-	return undo(s, note)
+	return undo(s, progress)
 }
 
-// undo undoes a restore. Servers do not allow deleting an account, so a new space's accounts stay there and refuse connections.
-func undo(s *space.Space, note *keydir.Restoring) error {
-	if note.Stage >= keydir.RestoreStreams {
-		cutOff := note.Stage == keydir.RestoreStreams
-		note.Stage, note.Done = keydir.RestoreStreams, nil
-		if err := s.Dir.NoteRestoring(s.Name, note); err != nil {
+// undo removes what a restore has created. Servers do not allow deleting an account, so a new space's accounts stay there, blocked.
+func undo(s *space.Space, progress *keydir.Restoring) error {
+	if progress.Stage >= keydir.RestoreStreams {
+		interrupted := progress.Stage == keydir.RestoreStreams
+		progress.Stage, progress.Done = keydir.RestoreStreams, nil
+		if err := s.Dir.NoteRestoring(s.Name, progress); err != nil {
 			return err
 		}
-		if err := deleteStreams(s, cutOff, func(string, string) bool { return true }); err != nil {
+		if err := deleteStreams(s, interrupted, func(string, string) bool { return true }); err != nil {
 			return err
 		}
-		note.Stage = keydir.RestoreFiles
-		if err := s.Dir.NoteRestoring(s.Name, note); err != nil {
+		progress.Stage = keydir.RestoreFiles
+		if err := s.Dir.NoteRestoring(s.Name, progress); err != nil {
 			return err
 		}
 	}
-	if note.Before == nil {
-		return s.Update(func(accounts.Locked) error { return s.Dir.DropUnpacked(s.Name, note) })
+	if progress.Before == nil {
+		return s.Update(func(accounts.Locked) error { return s.Dir.DropUnpacked(s.Name, progress) })
 	}
-	if note.Before.Away == "" {
+	if progress.Before.Away == "" {
 		if err := unblockAccounts(s); err != nil {
 			return err
 		}
 	}
-	if note.Keep {
-		s.Info = *note.Before
+	if progress.Keep {
+		s.Info = *progress.Before
 	} else {
-		fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the backup was newer, and its files stay in space %s: restore again, or apply your policy or contract\n",
-			s.Name)
+		fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the backup was newer, and its files stay in space %s: "+
+			"restore again, or apply your policy or contract\n", s.Name)
 	}
-	s.Info.Away = note.Before.Away
+	s.Info.Away = progress.Before.Away
 	if err := s.WriteRecord(); err != nil {
 		return err
 	}

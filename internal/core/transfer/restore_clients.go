@@ -15,9 +15,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// checkClients compares the servers with what the run itself and the space's clients need of a connection.
+// checkClients fails if the servers have too few free connections or too small a max_payload. It warns of missing listeners.
 func (i *importer) checkClients(found *doctor.Snapshot, streams []snapshot.Stream) error {
-	const ownConnections = 2 // beyond those of the plan
+	const ownConnections = 2 // that the restore opens in addition to the connections of its plan
 	if !i.space.Servers.External() {
 		return nil
 	}
@@ -43,53 +43,54 @@ func (i *importer) checkClients(found *doctor.Snapshot, streams []snapshot.Strea
 	return i.checkPayload(streams, payload)
 }
 
-// checkPayload refuses a stream that is sure to have a message above the servers' max_payload, and warns of those that may have one.
+// checkPayload refuses a stream that is sure to have a message above the servers' max_payload, and warns of streams that may have one.
 func (i *importer) checkPayload(streams []snapshot.Stream, limit int) error {
-	const overhead = 4 << 10 // of a stored message, at most
-	source := i.Bundle.MaxPayload()
-	var unknown []string
+	const overhead = 4 << 10 // the most bytes that storage adds to a message
+	sourceLimit := i.Bundle.MaxPayload()
+	var atRisk []string
 	for _, s := range streams {
 		switch {
 		case !snapshot.NeedsPayload(s) || s.State.Messages == 0:
 		case s.State.Bytes/s.State.Messages > uint64(limit)+overhead:
 			return exit.Refused(fmt.Errorf("stream %s has messages above the servers' max_payload of %d", s.Name, limit),
 				"raise it to that of the servers that the space comes from")
-		case source > limit && s.State.Bytes > uint64(limit):
-			unknown = append(unknown, s.Name)
+		case sourceLimit > limit && s.State.Bytes > uint64(limit):
+			atRisk = append(atRisk, s.Name)
 		}
 	}
-	if len(unknown) > 0 {
+	if len(atRisk) > 0 {
 		i.space.Servers.Say(fmt.Sprintf("warning: max_payload was %d and is %d here, so the run fails with the space shut if %s has a larger message",
-			source, limit, apply.Names(unknown)))
+			sourceLimit, limit, apply.Names(atRisk)))
 	}
 	return nil
 }
 
-// checkSystemKeys finds what would stop [beginOpening], and names the users who lose their logins. It draws no key, because those of
-// an ssh-agent are counted.
+// checkSystemKeys fails early where [beginOpening] would fail, and warns of the profiles whose users need new credentials. It creates no key,
+// because an ssh-agent has only a limited number of spare keys.
 func (i *importer) checkSystemKeys() error {
+	s := i.space
 	if i.progress.Keep {
 		return nil
 	}
-	if i.space.Dir != nil && i.space.Dir.Guest() {
-		return i.space.CheckNoSystemProfile()
+	if s.Dir != nil && s.Dir.Guest() { // the directory is under an external operator
+		return s.CheckNoSystemProfile()
 	}
-	e, err := i.space.EditSystem()
+	edit, err := s.EditSystem()
 	if err != nil {
 		return err
 	}
-	for _, p := range sorted.Values(i.space.Contract.Profiles) {
-		role := record.SystemRole(i.space.Name, p.Name)
-		if record.HasSystemKey(i.space.Contract, i.space.Topology, p) && keydir.ScopesByRole(e.Versions[0], role)[role] == nil {
-			e.Actions = append(e.Actions, space.SystemKeyAction(role, provision.Create))
-			fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: no backup has the system account, so the users of profile %s need new credentials; "+
+	for _, p := range sorted.Values(s.Contract.Profiles) {
+		role := record.SystemRole(s.Name, p.Name)
+		if record.HasSystemKey(s.Contract, s.Topology, p) && keydir.ScopesByRole(edit.Versions[0], role)[role] == nil {
+			edit.Actions = append(edit.Actions, space.SystemKeyAction(role, provision.Create))
+			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: no backup has the system account, so the users of profile %s need new credentials; "+
 				"afterwards, mint them again\n", p.Name)
 		}
 	}
-	return e.Check()
+	return edit.Check()
 }
 
-// noteCallout names the service that a directory's machine may have taken with it.
+// noteCallout reminds the user to start the callout service, whose keys may have been lost together with the original directory.
 func (i *importer) noteCallout() {
 	if i.space.Info.Callout && !i.space.Info.Plane && (i.progress.Before == nil || i.isCopy()) {
 		fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: logins to space %s need cotalctl callout serve; if its keys.json is lost, "+

@@ -15,27 +15,26 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// checkLimits fails if a server without a cluster cannot reserve the limits of the accounts. It would leave them without JetStream. It
+// checkLimits fails if a standalone server cannot reserve the storage limits of the accounts: it would leave them without JetStream. checkLimits
 // divides the remaining storage among the accounts that have a limit, and returns the share of one account.
 func (i *importer) checkLimits(js *doctor.JetStream) (spare map[string]int64, err error) {
-	own := i.claims()
-	for id := range own {
-		if !i.progress.Keep {
-			break
-		}
-		if a, err := i.space.Dir.Account(i.space.Name, id); err == nil {
-			own[id] = a.Claims
+	claims := i.claims()
+	if i.progress.Keep { // the directory's accounts win over the backup's
+		for id := range claims {
+			if a, err := i.space.Dir.Account(i.space.Name, id); err == nil {
+				claims[id] = a.Claims
+			}
 		}
 	}
 	rooms := space.RoomsOf(js)
-	outside := sync.OnceValues(func() ([]*jwt.AccountClaims, error) { return i.space.Dir.ClaimsOutside(i.space.Name) })
+	otherSpaces := sync.OnceValues(func() ([]*jwt.AccountClaims, error) { return i.space.Dir.ClaimsOutside(i.space.Name) })
 	spare = map[string]int64{}
 	for _, key := range sorted.Keys(rooms) {
-		need, accounts := space.SumOfLimits(sorted.Values(own), key)
-		if accounts == 0 {
+		needed, limited := space.SumOfLimits(sorted.Values(claims), key)
+		if limited == 0 {
 			continue
 		}
-		others, err := outside()
+		others, err := otherSpaces()
 		if err != nil {
 			return nil, err
 		}
@@ -44,23 +43,23 @@ func (i *importer) checkLimits(js *doctor.JetStream) (spare map[string]int64, er
 			taken = max(taken, rooms[key].Reserved)
 		}
 		left := space.Room(rooms[key].Max, 0, uint64(taken))
-		if need > max(0, left) {
-			return nil, exit.Refused(fmt.Errorf("the accounts' limits on %s add up to %d bytes, but the server can reserve only %d more", key, need, max(0, left)),
-				"use a cluster, or a stock server with a higher "+space.StorageSetting[key])
+		if needed > max(0, left) {
+			return nil, exit.Refused(fmt.Errorf("the accounts' limits on %s add up to %d bytes, but the server can reserve only %d more",
+				key, needed, max(0, left)), "use a cluster, or a stock server with a higher "+space.StorageSetting[key])
 		}
-		spare[key] = min(left-need, space.Room(rooms[key].Max, 0, uint64(rooms[key].Reserved))) / accounts
+		spare[key] = min(left-needed, space.Room(rooms[key].Max, 0, uint64(rooms[key].Reserved))) / limited
 	}
 	return spare, nil
 }
 
-// roomFor returns a limit on disk or memory within which an account can restore the streams, as far as the server can reserve it. It is
+// roomFor returns the disk or memory limit that an account needs to restore its streams, capped at what the server can reserve. The limit is
 // generous, because a server counts a snapshot of the older format, with its metadata, in addition to what the stream reserves.
 func roomFor(a *keydir.Account, wanted access, key string) (bytes int64) {
 	const metadata = 1 << 20
 	for _, stream := range wanted.streams[a.Name] {
-		if set := stream.Settings(); (set.Storage == "memory") == (key == contract.LimitMemory) {
-			for range max(1, set.Replicas) {
-				bytes = contract.Sum(bytes, need(stream), int64(stream.State.Bytes), metadata)
+		if settings := stream.Settings(); (settings.Storage == "memory") == (key == contract.LimitMemory) {
+			for range max(1, settings.Replicas) {
+				bytes = contract.Sum(bytes, bytesNeeded(stream), int64(stream.State.Bytes), metadata)
 			}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -24,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// claims returns the backup's accounts by id. Bundle.Check has already decoded them without error.
+// claims returns the backup's accounts by id. [keydir.Bundle.Check] has already decoded them without error.
 func (i *importer) claims() map[string]*jwt.AccountClaims {
 	out := map[string]*jwt.AccountClaims{}
 	for id, token := range i.Bundle.Accounts {
@@ -33,8 +32,8 @@ func (i *importer) claims() map[string]*jwt.AccountClaims {
 	return out
 }
 
-// checkDirectory fails if the space's name or an account key belongs to another space. It returns the progress of the restore, which is
-// that of an earlier run if there is one. resumed says that the earlier run has touched the streams.
+// checkDirectory fails if the space's name or an account key belongs to another space. It returns the progress of an unfinished earlier run, or else
+// a new progress. resumed says that the earlier run has begun to change the streams.
 func (i *importer) checkDirectory() (progress *keydir.Restoring, resumed bool, err error) {
 	s := i.space
 	fresh := keydir.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored"), EndCredentials: i.want.EndCredentials}
@@ -53,8 +52,8 @@ func (i *importer) checkDirectory() (progress *keydir.Restoring, resumed bool, e
 		return progress, earlier.Stage >= keydir.RestoreStreams, err
 	}
 	rec, err := record.Read(s.Request.Dir, s.Name)
-	if away := rec.Here(); err == nil && away != nil && !i.want.Away {
-		return nil, false, exit.Refused(errors.Unwrap(away),
+	if migrating := rec.Here(); err == nil && migrating != nil && !i.want.Away {
+		return nil, false, exit.Refused(errors.Unwrap(migrating),
 			"finish or undo an interrupted move; if the space has moved and its new broker is lost, try the backup in a new directory, "+
 				"then delete the old copy here with cotalctl space move "+s.Name+" --drop, and restore again")
 	}
@@ -74,8 +73,8 @@ func (i *importer) checkNames() error {
 	return target.InTurn(i.checkOwners, i.checkSentinel)
 }
 
-// resume returns the progress with which an unfinished restore continues. fresh is the progress that this run would begin with. With
-// another backup the restore starts over, unless clients may have been admitted.
+// resume returns the progress with which an unfinished restore continues. fresh is the progress that a new restore would begin with. If this run has
+// another backup, the restore starts over; resume refuses that once clients may have been admitted.
 func (i *importer) resume(earlier, fresh keydir.Restoring) (*keydir.Restoring, error) {
 	s := i.space
 	otherBackup := earlier.Backup != fresh.Backup
@@ -94,32 +93,33 @@ func (i *importer) resume(earlier, fresh keydir.Restoring) (*keydir.Restoring, e
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the unfinished restore had --end-credentials, so this run ends them")
 	}
 	earlier.EndCredentials = earlier.EndCredentials || fresh.EndCredentials
-	if otherBackup && earlier.Keep { // otherwise the directory's version is gone already
+	if otherBackup && earlier.Keep { // without Keep, the earlier run has replaced the directory's version already
 		return i.withWinner(earlier)
 	}
 	return &earlier, nil
 }
 
-// checkOwners fails if the directory has one of the backup's accounts elsewhere, or another one in its place.
+// checkOwners fails if the directory has an account key of the backup under another name, or an account name with another key.
 func (i *importer) checkOwners() error {
-	all, err := i.space.Dir.Accounts()
+	s := i.space
+	all, err := s.Dir.Accounts()
 	if err != nil {
 		return err
 	}
 	claims := i.claims()
 	for id, c := range claims {
 		at := slices.IndexFunc(all, func(a *keydir.Account) bool {
-			return a.Public == c.Subject || a.Space == i.space.Name && a.Account == id
+			return a.Public == c.Subject || a.Space == s.Name && a.Account == id
 		})
 		switch {
-		case c.Subject == i.space.Dir.SystemAccount():
+		case c.Subject == s.Dir.SystemAccount():
 			return exit.Refused(fmt.Errorf("account %s has the key of the system account", c.Name), "")
 		case at < 0:
 		case all[at].Public != c.Subject:
-			return exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, the backup's is %s", show.Path(i.space.Request.Dir), i.space.Name,
+			return exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, the backup's is %s", show.Path(s.Request.Dir), s.Name,
 				all[at].Public, c.Subject), "name another directory with --dir")
-		case all[at].Space != i.space.Name || all[at].Account != id:
-			return exit.Refused(fmt.Errorf("account %s is already in %s as %s", c.Subject, show.Path(i.space.Request.Dir), all[at].Name),
+		case all[at].Space != s.Name || all[at].Account != id:
+			return exit.Refused(fmt.Errorf("account %s is already in %s as %s", c.Subject, show.Path(s.Request.Dir), all[at].Name),
 				"name another directory with --dir")
 		}
 	}
@@ -148,22 +148,23 @@ func (i *importer) checkAccounts() error {
 	if i.space.Dir == nil || i.resumed {
 		return nil
 	}
-	known := false
+	onServers := false
 	for id, c := range i.claims() {
-		held, err := i.space.Servers.JWTsOf(c.Subject)
+		serverJWTs, err := i.space.Servers.JWTsOf(c.Subject)
 		if err == nil && i.progress.Before != nil {
-			err = i.checkNewest(id, c, held)
+			err = i.checkNewest(id, c, serverJWTs)
 		}
 		if err != nil {
 			return err
 		}
-		if i.progress.Before == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && !keydir.BlocksConnections(token) }) {
+		admitsClients := func(token string) bool { return token != "" && !keydir.BlocksConnections(token) }
+		if i.progress.Before == nil && slices.ContainsFunc(serverJWTs, admitsClients) {
 			return exit.Refused(fmt.Errorf("account %s (%s) is on the servers but not in %s", c.Name, c.Subject, show.Path(i.space.Request.Dir)),
 				"name the directory that has it with --dir")
 		}
-		known = known || slices.ContainsFunc(held, func(token string) bool { return token != "" })
+		onServers = onServers || slices.ContainsFunc(serverJWTs, func(token string) bool { return token != "" })
 	}
-	if !known || i.progress.Before == nil {
+	if !onServers || i.progress.Before == nil {
 		return nil
 	}
 	err := i.checkUnused()
@@ -175,18 +176,19 @@ func (i *importer) checkAccounts() error {
 }
 
 // checkNewest fails if another copy of the directory has changed an account since the version that the restore would keep.
-func (i *importer) checkNewest(id string, c *jwt.AccountClaims, held []string) (err error) {
-	a := &keydir.Account{Space: i.space.Name, Name: c.Name, Public: c.Subject, JWT: i.Bundle.Accounts[id]}
+func (i *importer) checkNewest(id string, c *jwt.AccountClaims, serverJWTs []string) (err error) {
+	s := i.space
+	kept := &keydir.Account{Space: s.Name, Name: c.Name, Public: c.Subject, JWT: i.Bundle.Accounts[id]}
 	if i.progress.Keep {
-		if a, err = i.space.Dir.Account(i.space.Name, id); err != nil {
+		if kept, err = s.Dir.Account(s.Name, id); err != nil {
 			return err
 		}
 	}
-	news := slices.DeleteFunc(slices.Clone(held), keydir.BlocksConnections)
-	if own, err := i.space.Dir.Account(i.space.Name, id); err == nil {
-		news = slices.DeleteFunc(news, func(token string) bool { return i.space.Dir.CheckCurrent(own, []string{token}) == nil })
+	unknownJWTs := slices.DeleteFunc(slices.Clone(serverJWTs), keydir.BlocksConnections)
+	if stored, err := s.Dir.Account(s.Name, id); err == nil {
+		unknownJWTs = slices.DeleteFunc(unknownJWTs, func(token string) bool { return s.Dir.CheckCurrent(stored, []string{token}) == nil })
 	}
-	return i.space.Dir.CheckCurrent(a, news)
+	return s.Dir.CheckCurrent(kept, unknownJWTs)
 }
 
 // ErrRestored is returned for a backup that has already been restored here.
@@ -210,7 +212,7 @@ func (i *importer) restoredBefore() bool {
 	}) == nil
 }
 
-// checkServers fails if the servers cannot read the snapshots, are too few, or lack room. It returns [importer.spare].
+// checkServers fails if the servers cannot read the snapshots, are too few, or lack room. It returns the value for importer.spare.
 func (i *importer) checkServers() (spare map[string]int64, err error) {
 	if i.space.Dir == nil {
 		return nil, nil
@@ -219,9 +221,9 @@ func (i *importer) checkServers() (spare map[string]int64, err error) {
 	if err != nil {
 		return nil, err
 	}
-	streams := slices.Concat(slices.Collect(maps.Values(i.Streams))...)
-	slices.SortFunc(streams, func(a, b snapshot.Stream) int {
-		return cmp.Or(cmp.Compare(need(b), need(a)), cmp.Compare(a.Name, b.Name))
+	streams := slices.Concat(sorted.Values(i.Streams)...)
+	slices.SortFunc(streams, func(a, b snapshot.Stream) int { // largest first
+		return cmp.Or(cmp.Compare(bytesNeeded(b), bytesNeeded(a)), cmp.Compare(a.Name, b.Name))
 	})
 	free := map[string][]int64{} // free bytes of each server, by storage type
 	for _, answer := range found.Varz.Answers {
@@ -247,10 +249,10 @@ func (i *importer) checkServers() (spare map[string]int64, err error) {
 	if i.resumed { // some streams already use their room; the server rejects one that does not fit
 		return spare, nil
 	}
-	return spare, cmp.Or(place(streams, free, i.progress.Before == nil), checkFit(streams, space.CapacitiesOf(found)))
+	return spare, cmp.Or(checkRoom(streams, free, i.progress.Before == nil), checkFit(streams, space.CapacitiesOf(found)))
 }
 
-// checkPushes fails if the servers could not get the accounts.
+// checkPushes fails if the accounts cannot be signed, or cannot be pushed to the servers.
 func (i *importer) checkPushes() error {
 	if i.space.Dir == nil {
 		return nil
@@ -258,22 +260,22 @@ func (i *importer) checkPushes() error {
 	if err := cmp.Or(i.space.Dir.SignerReady(), i.Bundle.SignersReady()); err != nil || !i.space.Servers.External() {
 		return err
 	}
-	v := &i.space.Servers
-	if _, err := v.JWTsOf(i.space.Dir.SystemAccount()); err != nil {
+	servers := &i.space.Servers
+	if _, err := servers.JWTsOf(i.space.Dir.SystemAccount()); err != nil {
 		return err
 	}
-	if v.Home.TakesNoPush() {
+	if servers.Home.TakesNoPush() {
 		return exit.Refused(errors.New("no server has a resolver of type full, so the space could not be shut and opened"),
 			"run the servers with the resolver of cotalctl broker config")
 	}
 	claims := i.claims()
 	for _, id := range sorted.Keys(claims) {
-		if size := len(i.Bundle.Accounts[id]); size > v.MaxPayload() {
-			return exit.Refused(fmt.Errorf("account %s has %d bytes, but the servers take only %d", claims[id].Name, size, v.MaxPayload()),
+		if size := len(i.Bundle.Accounts[id]); size > servers.MaxPayload() {
+			return exit.Refused(fmt.Errorf("account %s has %d bytes, but the servers take only %d", claims[id].Name, size, servers.MaxPayload()),
 				"raise max_payload")
 		}
-		if err := v.Home.CheckTrusts(claims[id].Subject, i.space.Dir.SignerKey()); err != nil {
-			return v.WithRemedy(err)
+		if err := servers.Home.CheckTrusts(claims[id].Subject, i.space.Dir.SignerKey()); err != nil {
+			return servers.WithRemedy(err)
 		}
 	}
 	return nil
@@ -303,27 +305,29 @@ func checkFit(streams []snapshot.Stream, servers []provision.Capacity) error {
 	return nil
 }
 
-func need(s snapshot.Stream) int64 {
+func bytesNeeded(s snapshot.Stream) int64 {
 	return max(int64(min(s.State.Bytes, math.MaxInt64)), s.Settings().MaxBytes)
 }
 
-// place checks that the streams fit, assigning each replica to the server with the most room.
-func place(streams []snapshot.Stream, free map[string][]int64, reserve bool) error {
+// checkRoom fails unless the streams fit. It assigns each replica to the server with the most room. reserve also counts max_bytes.
+func checkRoom(streams []snapshot.Stream, free map[string][]int64, reserve bool) error {
 	for _, stream := range streams {
-		set, bytes := stream.Settings(), need(stream)
+		settings := stream.Settings()
+		bytes := bytesNeeded(stream)
 		if !reserve { // the space's empty streams may already reserve max_bytes
 			bytes = int64(stream.State.Bytes)
 		}
-		servers := free[set.Storage]
-		if set.Replicas > len(servers) {
-			return exit.Refused(fmt.Errorf("stream %s has %d replicas, but the broker has only %d servers with JetStream", stream.Name, set.Replicas, len(servers)),
-				"name another number with --replicas")
+		servers := free[settings.Storage]
+		if settings.Replicas > len(servers) {
+			return exit.Refused(fmt.Errorf("stream %s has %d replicas, but the broker has only %d servers with JetStream",
+				stream.Name, settings.Replicas, len(servers)), "name another number with --replicas")
 		}
 		slices.SortFunc(servers, func(a, b int64) int { return cmp.Compare(b, a) })
-		for n := range servers[:set.Replicas] {
+		for n := range servers[:settings.Replicas] {
 			if servers[n] < bytes {
-				return exit.Refused(fmt.Errorf("the servers have no room for stream %s: %s storage has %d bytes left after the larger streams, and it needs %d",
-					stream.Name, set.Storage, max(0, servers[n]), bytes), "raise max_"+set.Storage+"_store, or free some storage")
+				return exit.Refused(fmt.Errorf("the servers have no room for stream %s: %s storage has %d bytes left after the larger streams, "+
+					"and it needs %d", stream.Name, settings.Storage, max(0, servers[n]), bytes),
+					"raise max_"+settings.Storage+"_store, or free some storage")
 			}
 			servers[n] -= bytes
 		}
@@ -344,7 +348,7 @@ func (i *importer) steps() *provision.Plan {
 	for _, account := range sorted.Keys(i.Streams) {
 		for n, stream := range i.Streams[account] {
 			actions = append(actions, streamAction(account, stream))
-			if slices.Contains(i.progress.Done, streamPart(account, n)) {
+			if slices.Contains(i.progress.Done, streamPart(account, n)) { // an earlier run has restored it
 				actions[len(actions)-1].Action = provision.None
 			}
 		}
@@ -358,7 +362,7 @@ func streamAction(account string, s snapshot.Stream) provision.Action {
 	if s.Bare {
 		a.Diff[0] = fmt.Sprintf("messages: none (they were in memory), durables: %d", len(s.Durables))
 	}
-	if bucket, is := strings.CutPrefix(s.Name, "KV_"); is {
+	if bucket, isBucket := strings.CutPrefix(s.Name, "KV_"); isBucket {
 		a.Kind, a.Name = provision.KindKV, bucket
 	}
 	return a

@@ -33,19 +33,19 @@ func spaceOfBackup(env *space.Env, req space.Request, r *backup.Reader) (*space.
 		return nil, contents{}, exit.Refused(fmt.Errorf("the backup is of space %q, not %q", name, req.Name),
 			"a space cannot be renamed: its credentials and subjects contain the name")
 	}
-	c, err := readContents(env.Context, r)
+	content, err := readContents(env.Context, r)
 	if err != nil {
-		return nil, c, err
+		return nil, content, err
 	}
 	env, err = withoutUsedKeys(env, req.Dir, r.Manifest)
-	if err := cmp.Or(c.Bundle.SignersReady(), err); err != nil {
-		return nil, c, err
+	if err := cmp.Or(content.Bundle.SignersReady(), err); err != nil {
+		return nil, content, err
 	}
-	loaded, topology, err := loadContract(name, c.Bundle)
+	loaded, topology, err := loadContract(name, content.Bundle)
 	if err != nil {
-		return nil, c, err
+		return nil, content, err
 	}
-	return space.NewSpace(env, req, space.ToRestore).WithContract(name, c.Bundle.Info, loaded, topology), c, nil
+	return space.NewSpace(env, req, space.ToRestore).WithContract(name, content.Bundle.Info, loaded, topology), content, nil
 }
 
 // readContents verifies the backup and decodes its contents part.
@@ -73,22 +73,22 @@ func readContents(ctx context.Context, r *backup.Reader) (c contents, err error)
 }
 
 // withoutUsedKeys returns an Env whose ssh-agent offers none of the keys that the backup's space has used.
-func withoutUsedKeys(env *space.Env, dir string, m backup.Manifest) (*space.Env, error) {
+func withoutUsedKeys(env *space.Env, dir string, manifest backup.Manifest) (*space.Env, error) {
 	offer := space.AgentOffer(env)
-	if len(m.InAgent) > 0 && offer.Empty() && record.IsVacant(dir) {
+	if len(manifest.InAgent) > 0 && offer.Empty() && record.IsVacant(dir) {
 		fmt.Fprintln(env.Notes, "cotalctl: warning: the space had keys in an ssh-agent, but the new operator's key is a file; "+
 			"--agent-keys FILE puts it in the agent, and --agent-for none ends this warning")
 	}
-	for _, used := range m.InAgent {
+	for _, used := range manifest.InAgent {
 		key, err := signer.Named(used.Key)
 		if err != nil {
 			return nil, err
 		}
 		offer.Taken = append(slices.Clip(offer.Taken), key.Raw())
 	}
-	own := *env
-	space.UseAgent(&own, offer)
-	return &own, nil
+	copied := *env
+	space.UseAgent(&copied, offer)
+	return &copied, nil
 }
 
 // loadContract loads the backup's contract. A new directory needs the contract for its system credentials.
@@ -119,8 +119,8 @@ func copyContract(b *keydir.Bundle, name, to string) (string, error) {
 		if file != name && !strings.HasPrefix(file, name+"/") {
 			continue
 		}
-		at := filepath.Join(to, filepath.FromSlash(file))
-		if err := cmp.Or(files.MkdirAll(filepath.Dir(at)), files.Replace(at, data)); err != nil {
+		dest := filepath.Join(to, filepath.FromSlash(file))
+		if err := cmp.Or(files.MkdirAll(filepath.Dir(dest)), files.Replace(dest, data)); err != nil {
 			return "", err
 		}
 		found = true

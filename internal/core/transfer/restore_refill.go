@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// refill restores the streams that the servers have lost since an earlier run has proved them.
+// refill restores the streams that the servers have lost since an earlier run restored and verified them.
 func (i *importer) refill() error {
 	lost, err := i.lostParts()
 	if err != nil || len(lost) == 0 {
@@ -19,7 +19,7 @@ func (i *importer) refill() error {
 	if err := Block(i.space); err != nil {
 		return err
 	}
-	if lost, err = i.lostParts(); err != nil { // a client may have made one meanwhile
+	if lost, err = i.lostParts(); err != nil { // a client may have created a lost stream before the block
 		return err
 	}
 	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: the servers have lost %s since the last run; what clients have added there is not restored\n",
@@ -38,10 +38,10 @@ func (i *importer) refill() error {
 	if err := deleteStreams(i.space, true, func(account, name string) bool { return slices.Contains(lost, i.partOf(account, name)) }); err != nil {
 		return err
 	}
-	return i.space.WhileUnlocked(i.fill)
+	return i.space.WhileUnlocked(i.restoreStreams)
 }
 
-// lostParts returns those whose stream must be restored again.
+// lostParts returns the names of the backup's parts whose streams must be restored again.
 func (i *importer) lostParts() (lost []string, err error) {
 	err = eachAccount(i.space, access{subjects: snapshot.Reading()}, func(a *keydir.Account, c *snapshot.Client) error {
 		names, err := c.Names(i.space.Env.Context)
@@ -60,23 +60,24 @@ func (i *importer) lostParts() (lost []string, err error) {
 	return lost, err
 }
 
-// isLost judges a stream that the servers list. One that may hold a client's message is never lost, since refill would delete it.
+// isLost reports whether an existing stream must be restored again. It returns false if refill could delete a message that a client has stored.
 func (i *importer) isLost(c *snapshot.Client, want snapshot.Stream, part string) (bool, error) {
-	unfinished := !slices.Contains(i.progress.Done, part) // by a killed refill
+	unfinished := !slices.Contains(i.progress.Done, part) // a refill was killed before it finished this stream
 	got, err := c.Info(i.space.Env.Context, want.Name)
-	last := want.Kept().State.LastSeq
+	lastInBackup := want.Kept().State.LastSeq
 	switch {
 	case unfinished && snapshot.Gone(err):
 		return true, nil
 	case err != nil:
 		return false, err
 	case unfinished:
-		return got.State.LastSeq <= last, nil
-	case got.State.LastSeq >= last:
+		return got.State.LastSeq <= lastInBackup, nil
+	case got.State.LastSeq >= lastInBackup:
 		return false, nil
 	case got.State.Messages == 0 || i.progress.Stage < keydir.RestoreOpening:
 		return true, nil
 	}
-	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: stream %s lacks the restored messages, and stays so because clients have stored others in it\n", want.Name)
+	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: stream %s lacks the restored messages, and stays so because clients have "+
+		"stored others in it\n", want.Name)
 	return false, nil
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// notePlaneSteps prints the steps that are left to the operator, because the plane cannot repeat an operation as it was.
+// notePlaneSteps prints what the administrator must do by hand, because the plane cannot fully repeat an operation from after the backup.
 func (i *importer) notePlaneSteps() error {
 	all, err := keydir.KVRevocations(i.space.Request.Dir, i.space.Name)
 	var steps []string
-	for _, l := range keydir.KVRevocationsSince(all, keydir.ByPlane, i.backup.Manifest.Began) {
-		if l.Step != "" {
-			steps = append(steps, l.Step)
+	for _, revocation := range keydir.KVRevocationsSince(all, keydir.ByPlane, i.backup.Manifest.Began) {
+		if revocation.Step != "" {
+			steps = append(steps, revocation.Step)
 		}
 	}
 	for _, step := range sorted.Set(steps) {
@@ -31,24 +31,24 @@ func (i *importer) notePlaneSteps() error {
 	return err
 }
 
-// repeatRevocations revokes the logins again that were revoked after the backup. A plane does the rest of its operations at its next start.
+// repeatRevocations revokes the key-value entries again that were revoked after the backup. A plane repeats its own revocations when it starts.
 func (i *importer) repeatRevocations() error {
 	began := i.backup.Manifest.Began
 	all, err := keydir.KVRevocations(i.space.Dir.Path(), i.space.Name)
 	if err != nil {
 		return err
 	}
-	entries := slice.Group(keydir.KVRevocationsSince(all, keydir.RevokedEntry, began), func(l keydir.KVRevocation) string { return l.Account })
+	entries := slice.Group(keydir.KVRevocationsSince(all, keydir.RevokedEntry, began), func(r keydir.KVRevocation) string { return r.Account })
 	for _, account := range sorted.Keys(entries) {
 		if err := i.revokeEntries(account, entries[account]); err != nil {
 			return err
 		}
 	}
-	n := len(keydir.KVRevocationsSince(all, keydir.ByPlane, began))
-	if n == 0 {
+	byPlane := len(keydir.KVRevocationsSince(all, keydir.ByPlane, began))
+	if byPlane == 0 {
 		return nil
 	}
-	fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: the plane repeats %s from after the backup when it starts\n", textfmt.Count(n, "revocation"))
+	fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: the plane repeats %s from after the backup when it starts\n", textfmt.Count(byPlane, "revocation"))
 	return keydir.AddKVRevocation(i.space.Dir.Path(), i.space.Name, keydir.KVRevocation{At: began, Kind: keydir.Restored})
 }
 
@@ -57,55 +57,57 @@ func (i *importer) revokeEntries(account string, entries []keydir.KVRevocation) 
 	if err != nil {
 		return err
 	}
-	c, err := streamsOf(i.space, a, access{subjects: snapshot.Editing()})
+	client, err := connectJetStream(i.space, a, access{subjects: snapshot.Editing()})
 	if err != nil {
 		return err
 	}
-	defer c.Conn.Close()
-	for _, l := range entries {
-		if !slices.ContainsFunc(i.Streams[a.Name], func(s snapshot.Stream) bool { return s.Name == "KV_"+l.Bucket }) {
+	defer client.Conn.Close()
+	for _, entry := range entries {
+		if !slices.ContainsFunc(i.Streams[a.Name], func(s snapshot.Stream) bool { return s.Name == "KV_"+entry.Bucket }) {
 			continue
 		}
-		changed, err := c.SetField(i.space.Env.Context, l.Bucket, l.Key, "state", cmp.Or(l.State, "revoked"), !l.Ledgered)
+		changed, err := client.SetField(i.space.Env.Context, entry.Bucket, entry.Key, "state", cmp.Or(entry.State, "revoked"), !entry.Ledgered)
 		if err != nil {
-			return fmt.Errorf("revoke the entry %s of %s again: %w", l.Key, l.Bucket, err)
+			return fmt.Errorf("revoke the entry %s of %s again: %w", entry.Key, entry.Bucket, err)
 		}
-		if changed && !l.Ledgered {
-			fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: the entry %s of %s is revoked again, as it was after the backup\n", l.Key, l.Bucket)
+		if changed && !entry.Ledgered {
+			fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: the entry %s of %s is revoked again, as it was after the backup\n", entry.Key, entry.Bucket)
 		}
 	}
 	return nil
 }
 
-// settleCredentials ends all credentials if the request says so, and otherwise records the gap since the backup. The directory that has
-// made the backup has no gap, unless the space has a plane: the plane's ledger is in the restored streams.
-func (i *importer) settleCredentials() error {
+// revokeOrNoteUnrecorded revokes all credentials if the request says so. Otherwise it records the time since the backup as an unrecorded period. The
+// directory that made the backup lacks no records, unless the space has a plane: the plane's ledger is in the restored streams.
+func (i *importer) revokeOrNoteUnrecorded() error {
+	s := i.space
 	if !i.progress.EndCredentials {
-		if i.progress.Keep && !i.progress.Partial && !i.space.Info.Plane {
+		if i.progress.Keep && !i.progress.Partial && !s.Info.Plane {
 			return nil
 		}
-		return space.BeginUnrecordedPeriod(i.space, i.backup.Manifest.Began)
+		return space.BeginUnrecordedPeriod(s, i.backup.Manifest.Began)
 	}
-	now := i.space.Env.Now()
-	specs := slice.Map(i.space.Topology.Accounts, func(name string) space.Spec {
-		return space.Spec{AccountSpec: keydir.AccountSpec{Space: i.space.Name, Account: keydir.AccountID(i.space.Topology.Accounts, name),
+	now := s.Env.Now()
+	specs := slice.Map(s.Topology.Accounts, func(name string) space.Spec {
+		return space.Spec{AccountSpec: keydir.AccountSpec{Space: s.Name, Account: keydir.AccountID(s.Topology.Accounts, name),
 			Now: now, Keep: true, Claims: func(c *jwt.AccountClaims) { c.RevokeAt(jwt.All, now) }}}
 	})
-	if err := space.WriteAccounts(i.space, specs...); err != nil {
+	if err := space.WriteAccounts(s, specs...); err != nil {
 		return err
 	}
-	issued, err := i.space.Dir.Issued(i.space.Name, now)
+	issued, err := s.Dir.Issued(s.Name, now)
 	if err != nil {
 		return err
 	}
 	for _, name := range minted.HolderNames(issued) {
-		fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: %s needs a new credential\n", name)
+		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s needs a new credential\n", name)
 	}
-	if len(i.space.Contract.Users) > 0 {
-		fmt.Fprintln(i.space.Env.Notes, "cotalctl: note: a listed user gets one from cotalctl apply --renew NAME, and all of a profile with --renew PROFILE --force")
+	if len(s.Contract.Users) > 0 {
+		fmt.Fprintln(s.Env.Notes, "cotalctl: note: a listed user gets one from cotalctl apply --renew NAME, "+
+			"and all of a profile with --renew PROFILE --force")
 	}
-	if i.space.Info.Callout && !i.space.Info.Plane {
-		fmt.Fprintln(i.space.Env.Notes, "cotalctl: note: the callout admits nobody until you run cotalctl callout provision, and restart it")
+	if s.Info.Callout && !s.Info.Plane {
+		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the callout admits nobody until you run cotalctl callout provision, and restart it")
 	}
-	return space.EndUnrecordedPeriod(i.space, true)
+	return space.EndUnrecordedPeriod(s, true)
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// This file keeps a restore off servers on which the space is alive.
+// This file has the checks that refuse a restore onto servers where the space is still in use.
 
 var errHoldsMessages = errors.New("a restore would replace them")
 
@@ -30,7 +30,7 @@ func refuseMessages(stream string, count uint64) error {
 		"restore into a broker whose store does not have the space, and do not provision it first")
 }
 
-// checkEmpty asks each account itself.
+// checkEmpty connects to each account, and fails if a stream holds messages.
 func (i *importer) checkEmpty() error {
 	return eachAccount(i.space, access{subjects: snapshot.Reading()}, func(_ *keydir.Account, c *snapshot.Client) error {
 		names, err := c.Names(i.space.Env.Context)
@@ -47,15 +47,15 @@ func (i *importer) checkEmpty() error {
 	})
 }
 
-// checkUnused is the plan's check of servers that know the space's accounts.
+// checkUnused fails if the space is in use on servers that already have its accounts. It runs during the plan.
 func (i *importer) checkUnused() error {
-	locked, err := i.isLockedOut()
+	cannotLogIn, err := i.lacksSigningKey()
 	if err != nil {
 		return err
 	}
-	doubtful := i.want.Remembered && i.isCopy()
-	if !locked {
-		if err := i.checkEmpty(); err != nil || !doubtful {
+	mayBeDrill := i.want.Remembered && i.isCopy() // in a restore drill, the remembered servers are production
+	if !cannotLogIn {
+		if err := i.checkEmpty(); err != nil || !mayBeDrill {
 			return err
 		}
 	}
@@ -69,12 +69,13 @@ func (i *importer) checkUnused() error {
 			return refuseMessages(s.Name, s.Messages)
 		}
 	}
-	outlived := slices.ContainsFunc(found.Varz.Answers, func(a doctor.Answer[doctor.Varz]) bool {
+	ranSinceBackup := slices.ContainsFunc(found.Varz.Answers, func(a doctor.Answer[doctor.Varz]) bool {
 		return a.Data != nil && a.Data.Start.Before(i.backup.Manifest.Began)
 	})
-	if doubtful && (outlived || len(streams) > 0) {
+	if mayBeDrill && (ranSinceBackup || len(streams) > 0) {
 		return exit.Refused(fmt.Errorf("%s may be a copy, and the servers that it remembers do not seem to have lost space %s, which would be shut there",
-			show.Path(i.space.Request.Dir), i.space.Name), "for a drill, name other servers with --server; to restore there, add --server "+show.Arg(connect.Redacted(i.space.Request.Server)))
+			show.Path(i.space.Request.Dir), i.space.Name),
+			"for a drill, name other servers with --server; to restore there, add --server "+show.Arg(connect.Redacted(i.space.Request.Server)))
 	}
 	return nil
 }
@@ -84,23 +85,23 @@ func (i *importer) isCopy() bool {
 	return i.progress.Before != nil && (i.progress.Partial || !i.progress.Keep)
 }
 
-// isLockedOut reports whether a server lacks a signing key of the directory. With an empty disk it starts on the accounts of its
-// configuration, which may be from before a rotation.
-func (i *importer) isLockedOut() (bool, error) {
-	own, err := i.space.Writer().InOrder()
-	for _, a := range own {
-		held, err := i.space.Servers.JWTsOf(a.Public)
+// lacksSigningKey reports whether an external server lacks a signing key of the directory, so that cotalctl cannot log in. A server with an empty
+// disk starts with the accounts in its configuration, which may be from before a key rotation.
+func (i *importer) lacksSigningKey() (bool, error) {
+	all, err := i.space.Writer().InOrder()
+	for _, a := range all {
+		serverJWTs, err := i.space.Servers.JWTsOf(a.Public)
 		if err != nil {
 			return false, err
 		}
-		if slices.ContainsFunc(held, func(token string) bool { return !keydir.SignedBy(token, a.Signing) }) {
+		if slices.ContainsFunc(serverJWTs, func(token string) bool { return !keydir.SignedBy(token, a.Signing) }) {
 			return i.space.Servers.External(), nil
 		}
 	}
 	return false, err
 }
 
-// gatherAccounts asks the system account. What it misses, [importer.clear] finds once the accounts are shut.
+// gatherAccounts lists the streams through the system account. [importer.clearStreams] checks again after the accounts are blocked.
 func (i *importer) gatherAccounts() (*doctor.Snapshot, error) {
 	var accounts []doctor.Account
 	for _, c := range sorted.Values(i.claims()) {
@@ -130,17 +131,18 @@ func streamsIn(found *doctor.Snapshot) (all []doctor.Stream) {
 	return all
 }
 
-// checkOthers refuses to shut the space on servers that a copy of the directory only remembers. In a drill, those are production.
-func (i *importer) checkOthers() error {
+// checkOtherBrokers refuses a server that a copied directory remembers but the user did not name: in a restore drill, that server is production.
+func (i *importer) checkOtherBrokers() error {
 	links := i.space.Servers.Set.Links()
 	if !i.isCopy() || len(links) < 2 {
 		return nil
 	}
 	named := slice.Map(strings.Split(i.space.Request.Server, ","), servermemory.Address)
-	for _, l := range links[1:] {
-		if address := servermemory.Address(l.URL); !slices.Contains(named, address) {
-			return exit.Refused(fmt.Errorf("%s remembers the server at %s, which runs, and would shut space %s too", show.Path(i.space.Request.Dir), address, i.space.Name),
-				"to leave it alone, as in a drill, run cotalctl broker forget "+address+" --dir "+show.Arg(i.space.Request.Dir)+"; if it is a leaf node, add it to --server")
+	for _, link := range links[1:] {
+		if address := servermemory.Address(link.URL); !slices.Contains(named, address) {
+			return exit.Refused(fmt.Errorf("%s remembers the server at %s, which runs, and would shut space %s too",
+				show.Path(i.space.Request.Dir), address, i.space.Name), "to leave it alone, as in a drill, run cotalctl broker forget "+address+
+				" --dir "+show.Arg(i.space.Request.Dir)+"; if it is a leaf node, add it to --server")
 		}
 	}
 	return nil

@@ -24,49 +24,50 @@ import (
 // Keep set if the directory wins over the backup, and with Partial set if the directory may lack records of credentials.
 func (i *importer) withWinner(progress keydir.Restoring) (*keydir.Restoring, error) {
 	now := i.space.Env.Now()
-	l, err := keydir.Compare(i.space.Dir, i.space.Name, i.Bundle, now)
+	lineage, err := keydir.Compare(i.space.Dir, i.space.Name, i.Bundle, now)
 	if err != nil {
 		return nil, err
 	}
-	sameText := l.Own.SameText(i.Bundle)
-	log, _ := changelog.Read(record.Folder(i.space.Dir, i.space.Name)) // it has what could be read
-	i.noteMissed(log, l.Own)
-	laterText := !sameText && i.editedSinceBackup(log)
-	ahead := l.Ahead || laterText
+	samePolicy := lineage.Own.SameText(i.Bundle)
+	log, _ := changelog.Read(record.Folder(i.space.Dir, i.space.Name)) // after an error, log has the entries that could be read
+	i.warnOfMissedKeys(log, lineage.Own)
+	newerPolicy := !samePolicy && i.editedSinceBackup(log)
+	ahead := lineage.Ahead || newerPolicy
 	switch {
-	case ahead && l.Behind:
-		progress.Keep, err = i.chooseOfTwo(l.Own, laterText)
-	case ahead || l.Behind:
+	case ahead && lineage.Behind:
+		progress.Keep, err = i.resolveConflict(lineage.Own, newerPolicy)
+	case ahead || lineage.Behind:
 		progress.Keep = ahead
 	default:
-		progress.Keep = !l.Lacks && (sameText || !l.Copy)
+		progress.Keep = !lineage.Lacks && (samePolicy || !lineage.Copy)
 	}
 	switch {
 	case err != nil:
 	case !progress.Keep:
-		i.noteUnsigned("backup", i.Bundle, l.Own)
-	case l.Behind || l.Lacks:
-		i.noteUnsigned("directory", l.Own, i.Bundle)
+		i.warnOfLostSigningKeys("backup", i.Bundle, lineage.Own)
+	case lineage.Behind || lineage.Lacks:
+		i.warnOfLostSigningKeys("directory", lineage.Own, i.Bundle)
 	}
-	unstamped := l.Unstamped && !i.space.Request.Shared
-	mayBeCopy := l.Copy || l.OfShared && !i.space.Request.Shared || unstamped && i.space.Dir.CopiedFrom() != ""
+	unstamped := lineage.Unstamped && !i.space.Request.Shared
+	mayBeCopy := lineage.Copy || lineage.OfShared && !i.space.Request.Shared || unstamped && i.space.Dir.CopiedFrom() != ""
 	if unstamped && !mayBeCopy {
 		fmt.Fprintln(i.space.Env.Notes, "cotalctl: warning: this backup does not say which directory has made it; if that was another one, "+
 			"its later credentials are not on record here, and revoke NAME misses them")
 	}
-	progress.Partial = progress.Partial || l.Behind || l.Lacks || mayBeCopy
-	return &progress, cmp.Or(err, l.Own.CheckJoin(i.Bundle, now))
+	progress.Partial = progress.Partial || lineage.Behind || lineage.Lacks || mayBeCopy
+	return &progress, cmp.Or(err, lineage.Own.CheckJoin(i.Bundle, now))
 }
 
-// noteMissed names the users whom a copy has revoked without knowing all their keys. The log does not say whether a file or a name was meant.
-func (i *importer) noteMissed(log *changelog.Log, own *keydir.Bundle) {
+// warnOfMissedKeys warns of users who were revoked after the backup, if the backup has keys of theirs that the directory did not know. It only
+// warns, because the log does not say whether the revocation was for one file or for all keys of the name.
+func (i *importer) warnOfMissedKeys(log *changelog.Log, directory *keydir.Bundle) {
 	revoked := map[string]bool{}
 	for _, e := range log.Entries {
 		for _, login := range e.Ended {
 			revoked[login.Name] = e.At().After(i.backup.Manifest.Began)
 		}
 	}
-	known := slice.Group(own.Credentials(i.space.Env.Now()), func(c keydir.Issued) string { return c.User })
+	known := slice.Group(directory.Credentials(i.space.Env.Now()), func(c keydir.Issued) string { return c.User })
 	var names []string
 	for _, c := range i.Bundle.Credentials(i.space.Env.Now()) {
 		if name := minted.NamedLogin(i.space.Contract, c).Name; revoked[name] && known[c.User] == nil {
@@ -79,7 +80,7 @@ func (i *importer) noteMissed(log *changelog.Log, own *keydir.Bundle) {
 	}
 }
 
-// editedSinceBackup reports whether the directory has got another policy or contract after the backup, other than by a restore.
+// editedSinceBackup reports whether the directory got another policy or contract after the backup, other than by a restore.
 func (i *importer) editedSinceBackup(log *changelog.Log) bool {
 	version := ""
 	for _, e := range log.Entries {
@@ -93,78 +94,78 @@ func (i *importer) editedSinceBackup(log *changelog.Log) bool {
 	return false
 }
 
-// chooseOfTwo decides between a directory and a backup that each have changes which the other lacks. The side with the later policy wins,
+// resolveConflict decides between a directory and a backup that each have changes which the other lacks. The side with the later policy wins,
 // unless it lacks an account of the backup, or trusts a key that the other side has removed.
-func (i *importer) chooseOfTwo(own *keydir.Bundle, laterText bool) (directoryWins bool, err error) {
-	both := fmt.Sprintf("%s and the backup each have changes of space %s that the other lacks", show.Path(i.space.Request.Dir), i.space.Name)
-	lacksAccount := slices.ContainsFunc(sorted.Keys(i.Bundle.Accounts), func(id string) bool { return own.Accounts[id] == "" })
-	canWin := !lacksAccount && own.Revives(i.Bundle) == ""
-	revived := i.Bundle.Revives(own)
-	if !canWin && revived != "" {
-		return false, exit.Refused(fmt.Errorf("%s, and the backup would bring back the signing key %s", both, revived),
+func (i *importer) resolveConflict(directory *keydir.Bundle, newerPolicy bool) (directoryWins bool, err error) {
+	conflict := fmt.Sprintf("%s and the backup each have changes of space %s that the other lacks", show.Path(i.space.Request.Dir), i.space.Name)
+	lacksAccount := slices.ContainsFunc(sorted.Keys(i.Bundle.Accounts), func(id string) bool { return directory.Accounts[id] == "" })
+	directoryCanWin := !lacksAccount && directory.Revives(i.Bundle) == ""
+	revivedKey := i.Bundle.Revives(directory)
+	if !directoryCanWin && revivedKey != "" {
+		return false, exit.Refused(fmt.Errorf("%s, and the backup would bring back the signing key %s", conflict, revivedKey),
 			"restore into an unchanged copy or a new directory, and repeat your changes there")
 	}
-	directoryWins = canWin && (laterText || revived != "")
-	whose := "backup"
+	directoryWins = directoryCanWin && (newerPolicy || revivedKey != "")
+	winner := "backup"
 	if directoryWins {
-		whose = "directory"
+		winner = "directory"
 	}
-	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: %s; the permissions of the %s come into force, so afterwards apply your current policy or contract\n",
-		both, whose)
+	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: %s; the permissions of the %s come into force, "+
+		"so afterwards apply your current policy or contract\n", conflict, winner)
 	return directoryWins, nil
 }
 
-// noteUnsigned names the holders whose credentials work only on the side that does not lead.
-func (i *importer) noteUnsigned(whose string, leader, other *keydir.Bundle) {
-	kept := leader.Signers()
-	had := other.Signers()
-	ended := slice.Filter(other.Credentials(i.space.Env.Now()), func(c keydir.Issued) bool { return had[c.Issuer] && !kept[c.Issuer] })
-	if len(ended) > 0 {
+// warnOfLostSigningKeys warns of the users whose credentials stop working, because only the losing side has their signing keys.
+func (i *importer) warnOfLostSigningKeys(winnerName string, winner, loser *keydir.Bundle) {
+	kept := winner.Signers()
+	had := loser.Signers()
+	invalidated := slice.Filter(loser.Credentials(i.space.Env.Now()), func(c keydir.Issued) bool { return had[c.Issuer] && !kept[c.Issuer] })
+	if len(invalidated) > 0 {
 		fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: credentials of %s stop working, because the %s lacks their signing keys\n",
-			apply.Names(minted.HolderNames(ended)), whose)
+			apply.Names(minted.HolderNames(invalidated)), winnerName)
 	}
 }
 
-// withOwnContract returns the space with the directory's policy or contract, which has won over the backup's. own is the directory's
-// space.yaml. The returned streams have that contract's max_age where it is longer, because the server would delete messages by the
-// backup's max_age before any other command could run.
-func (i *importer) withOwnContract(own keydir.SpaceInfo) (record.Loaded, Inventory, error) {
+// withDirectoryContract returns the space with the directory's policy or contract, which has won over the backup's. info is the directory's
+// space.yaml. The returned streams take that contract's max_age where it is longer than the backup's. Otherwise the server would delete messages
+// before any other command could raise max_age.
+func (i *importer) withDirectoryContract(info keydir.SpaceInfo) (record.Loaded, Inventory, error) {
 	env := i.space.Env
-	s := i.space.Loaded
-	rec := record.Record{SpaceInfo: own, Dir: i.space.Request.Dir, Space: s.Name}
-	lineage, err := keydir.Compare(s.Dir, s.Name, i.Bundle, env.Now())
-	if err != nil || lineage.Own.SameText(i.Bundle) && own.Limits == i.Bundle.Info.Limits {
-		return s, i.Streams, err
+	loaded := i.space.Loaded
+	rec := record.Record{SpaceInfo: info, Dir: i.space.Request.Dir, Space: loaded.Name}
+	lineage, err := keydir.Compare(loaded.Dir, loaded.Name, i.Bundle, env.Now())
+	if err != nil || lineage.Own.SameText(i.Bundle) && info.Limits == i.Bundle.Info.Limits {
+		return loaded, i.Streams, err
 	}
-	if s.Contract, s.Topology, _, err = space.LoadProvisioned(env, record.Choice{}, rec); err != nil {
-		return s, nil, err
+	if loaded.Contract, loaded.Topology, _, err = space.LoadProvisioned(env, record.Choice{}, rec); err != nil {
+		return loaded, nil, err
 	}
-	declared, err := resources.Declare(record.Limited(s.Contract, own), s.Topology, s.Name, 1)
+	declared, err := resources.Declare(record.Limited(loaded.Contract, info), loaded.Topology, loaded.Name, 1)
 	if err != nil {
-		return s, nil, err
+		return loaded, nil, err
 	}
-	longer := Inventory{}
+	adjusted := Inventory{}
 	for account, streams := range i.Streams {
-		longer[account] = slices.Clone(streams)
+		adjusted[account] = slices.Clone(streams)
 	}
 	claims := i.claims()
 	for _, want := range declared.Streams {
-		account := claims[keydir.AccountID(s.Topology.Accounts, want.Account)]
+		account := claims[keydir.AccountID(loaded.Topology.Accounts, want.Account)]
 		if account == nil || !want.Update {
 			continue
 		}
-		streams := longer[account.Name]
+		streams := adjusted[account.Name]
 		if at := slices.IndexFunc(streams, func(stream snapshot.Stream) bool { return stream.Name == want.Name }); at >= 0 {
 			err = cmp.Or(err, snapshot.KeepFor(&streams[at], time.Duration(resources.Number(want.Config["max_age"]))))
 		}
 	}
-	command := "provision space " + s.Name
+	command := "provision space " + loaded.Name
 	if record.ManagedByApply(rec) {
-		command = "apply " + s.Name + " --stored"
+		command = "apply " + loaded.Name + " --stored"
 	}
 	fmt.Fprintf(env.Notes, "cotalctl: warning: space %s has changed since the backup, so streams and consumers may be missing or have old settings; "+
-		"afterwards, run cotalctl %s with your usual flags\n", s.Name, command)
-	return s, longer, err
+		"afterwards, run cotalctl %s with your usual flags\n", loaded.Name, command)
+	return loaded, adjusted, err
 }
 
 // noteExpired names the streams from which the servers will delete messages as soon as they are restored.

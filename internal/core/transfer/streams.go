@@ -3,7 +3,6 @@ package transfer
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -21,10 +21,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-const (
-	// streamsAtOnce is how many streams are copied concurrently. It bounds memory use, since a server sends up to 8 MiB of each ahead.
-	streamsAtOnce = 4
-)
+// streamsAtOnce is how many streams are copied concurrently. It bounds memory use, since a server sends up to 8 MiB of each stream ahead.
+const streamsAtOnce = 4
 
 // Inventory is the streams of a space with their durables, by the name of the account.
 type Inventory map[string][]snapshot.Stream
@@ -55,7 +53,7 @@ func ReadInventory(s *space.Space) (Inventory, error) {
 		}
 		streams := make([]snapshot.Stream, len(names))
 		out[a.Name] = streams
-		return atOnce(s, len(names), func(ctx context.Context, i int) (err error) {
+		return inParallel(s, len(names), func(ctx context.Context, i int) (err error) {
 			streams[i], err = c.Inspect(ctx, names[i])
 			return err
 		})
@@ -65,21 +63,21 @@ func ReadInventory(s *space.Space) (Inventory, error) {
 // access describes the connections that a backup or a restore needs.
 type access struct {
 	subjects []string         // what a connection may publish to
-	streams  Inventory        // what it transfers; its credential lasts long enough for these streams
-	spare    map[string]int64 // see [importer.spare]
+	streams  Inventory        // what the connection transfers; its credential lasts long enough for these streams
+	spare    map[string]int64 // see the field spare of [importer]
 }
 
 // eachAccount connects to each account that has JetStream, one after the other, and calls do.
 func eachAccount(s *space.Space, wanted access, do func(*keydir.Account, *snapshot.Client) error) error {
-	own, err := s.Writer().InOrder()
+	all, err := s.Writer().InOrder()
 	if err != nil {
 		return err
 	}
-	for _, a := range own {
+	for _, a := range all {
 		if !a.Claims.Limits.IsJSEnabled() || s.Info.Callout && a.Account == keydir.CalloutAccount {
 			continue
 		}
-		c, err := streamsOf(s, a, wanted)
+		c, err := connectJetStream(s, a, wanted)
 		if err == nil {
 			err = do(a, c)
 			c.Conn.Close()
@@ -91,7 +89,7 @@ func eachAccount(s *space.Space, wanted access, do func(*keydir.Account, *snapsh
 	return nil
 }
 
-func atOnce(s *space.Space, n int, do func(ctx context.Context, i int) error) error {
+func inParallel(s *space.Space, n int, do func(ctx context.Context, i int) error) error {
 	group, ctx := errgroup.WithContext(s.Env.Context)
 	group.SetLimit(streamsAtOnce)
 	for i := range n {
@@ -109,18 +107,15 @@ func atOnce(s *space.Space, n int, do func(ctx context.Context, i int) error) er
 func inRounds(s *space.Space, wanted access, round func(snapshot.Stream) int,
 	do func(ctx context.Context, c *snapshot.Client, part string, stream *snapshot.Stream) error,
 ) error {
-	rounds := map[int]bool{}
-	for _, stream := range slices.Concat(slices.Collect(maps.Values(wanted.streams))...) {
-		rounds[round(stream)] = true
-	}
-	for _, now := range slices.Sorted(maps.Keys(rounds)) {
+	all := slices.Concat(sorted.Values(wanted.streams)...)
+	for _, current := range sorted.Set(slice.Map(all, round)) {
 		err := eachAccount(s, wanted, func(a *keydir.Account, c *snapshot.Client) error {
-			own := wanted.streams[a.Name]
-			return atOnce(s, len(own), func(ctx context.Context, i int) error {
-				if round(own[i]) != now {
+			streams := wanted.streams[a.Name]
+			return inParallel(s, len(streams), func(ctx context.Context, i int) error {
+				if round(streams[i]) != current {
 					return nil
 				}
-				return do(ctx, c, streamPart(a.Name, i), &own[i])
+				return do(ctx, c, streamPart(a.Name, i), &streams[i])
 			})
 		})
 		if err != nil {
@@ -130,20 +125,20 @@ func inRounds(s *space.Space, wanted access, round func(snapshot.Stream) int,
 	return nil
 }
 
-// A credential for copying streams is valid for streamsTime, and slowLink times the transfer time that the server alone would need. That
-// allows for a store that takes 20 kB a second. The credential's key exists only in memory.
+// A credential for copying streams is valid for baseTTL plus slowLink times the transfer time that the server alone would need. That is enough for a
+// backup store that takes only 20 kB a second. The credential's key exists only in memory.
 const (
-	streamsTime = 10 * time.Minute
-	slowLink    = 50
+	baseTTL  = 10 * time.Minute
+	slowLink = 50
 )
 
-// streamsOf connects to an account's JetStream, whether the account is open or shut. The caller closes the connection.
-func streamsOf(s *space.Space, a *keydir.Account, wanted access) (*snapshot.Client, error) {
-	var work time.Duration
+// connectJetStream connects to an account's JetStream, whether the account is open or blocked. The caller closes the connection.
+func connectJetStream(s *space.Space, a *keydir.Account, wanted access) (*snapshot.Client, error) {
+	var transferTime time.Duration
 	for _, stream := range wanted.streams[a.Name] {
-		work += stream.Work()
+		transferTime += stream.Work()
 	}
-	held, err := s.Servers.JWTsOf(a.Public)
+	serverJWTs, err := s.Servers.JWTsOf(a.Public)
 	if err != nil {
 		return nil, err
 	}
@@ -153,16 +148,19 @@ func streamsOf(s *space.Space, a *keydir.Account, wanted access) (*snapshot.Clie
 	}
 	defer user.Wipe()
 	public, _ := user.PublicKey()
-	now, c := s.Env.Now(), jwt.NewUserClaims(public)
-	c.Name, c.Expires = space.ClientName, now.Add(streamsTime+slowLink*work).Unix()
-	c.Sub.Allow.Add(connect.OwnInbox(public)+".>", snapshot.Delivery)
+	now := s.Env.Now()
+	claims := jwt.NewUserClaims(public)
+	claims.Name = space.ClientName
+	claims.Expires = now.Add(baseTTL + slowLink*transferTime).Unix()
+	claims.Sub.Allow.Add(connect.OwnInbox(public)+".>", snapshot.Delivery)
 	client := &snapshot.Client{Timeout: retry.Limit(s.Env.Context, s.Request.Timeout)}
 	var key nkeys.KeyPair
-	if slices.ContainsFunc(held, keydir.BlocksConnections) {
+	if slices.ContainsFunc(serverJWTs, keydir.BlocksConnections) {
 		client.Prefix = importPrefix
-		key, err = pushRestoreAccount(s, a, held, wanted, time.Unix(c.Expires, 0))
+		key, err = pushRestoreAccount(s, a, serverJWTs, wanted, time.Unix(claims.Expires, 0))
 	} else {
-		c.IssuerAccount, now = a.Public, time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0)
+		claims.IssuerAccount = a.Public
+		now = time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0) // later than a revocation of all users
 		key, _, err = s.Dir.SigningKey(s.Name, a.Account)
 	}
 	if err != nil {
@@ -173,9 +171,9 @@ func streamsOf(s *space.Space, a *keydir.Account, wanted access) (*snapshot.Clie
 		if subject != snapshot.Chunks {
 			subject = client.Prefix + subject
 		}
-		c.Pub.Allow.Add(subject)
+		claims.Pub.Allow.Add(subject)
 	}
-	token, err := keydir.SignUser(c, key, now)
+	token, err := keydir.SignUser(claims, key, now)
 	if err != nil {
 		return nil, err
 	}
@@ -184,23 +182,23 @@ func streamsOf(s *space.Space, a *keydir.Account, wanted access) (*snapshot.Clie
 	return client, err
 }
 
-// pushRestoreAccount pushes a temporary account that imports from a, which accepts no connections itself. It returns the temporary account's key.
-// If subjects has [snapshot.Chunks], a gets room for the streams. If it has [snapshot.Entries], a also exports its key-value subjects.
-func pushRestoreAccount(s *space.Space, a *keydir.Account, held []string, wanted access, until time.Time) (nkeys.KeyPair, error) {
-	p := exportImport
+// pushRestoreAccount pushes a temporary account that imports from the blocked account, and returns the temporary account's key. With
+// [snapshot.Chunks] in wanted.subjects, the blocked account gets room for the streams. With [snapshot.Entries], it exports its key-value subjects.
+func pushRestoreAccount(s *space.Space, blocked *keydir.Account, serverJWTs []string, wanted access, until time.Time) (nkeys.KeyPair, error) {
+	shared := exportImport
 	if slices.Contains(wanted.subjects, snapshot.Entries) {
-		p.Services = append(slices.Clip(p.Services), snapshot.Entries)
-		if err := pushBlocked(s, a.JWT, held, p, nil); err != nil {
+		shared.Services = append(slices.Clip(shared.Services), snapshot.Entries)
+		if err := pushBlocked(s, blocked.JWT, serverJWTs, shared, nil); err != nil {
 			return nil, err
 		}
 	}
-	key, err := s.Writer().PushRestoreAccount(s.Env.Context, a, p, importPrefix, until, s.Env.Rand)
+	key, err := s.Writer().PushRestoreAccount(s.Env.Context, blocked, shared, importPrefix, until, s.Env.Rand)
 	if err != nil || !slices.Contains(wanted.subjects, snapshot.Chunks) {
 		return key, s.Servers.WithRemedy(err)
 	}
-	p.Disk = roomFor(a, wanted, contract.LimitDisk)
-	p.Memory = roomFor(a, wanted, contract.LimitMemory)
-	if err := pushBlocked(s, a.JWT, held, p, key); err != nil {
+	shared.Disk = roomFor(blocked, wanted, contract.LimitDisk)
+	shared.Memory = roomFor(blocked, wanted, contract.LimitMemory)
+	if err := pushBlocked(s, blocked.JWT, serverJWTs, shared, key); err != nil {
 		key.Wipe()
 		return nil, err
 	}

@@ -23,7 +23,7 @@ func (r *Rollout) planAccounts(edit space.AccountEdit) (*space.AccountPlan, erro
 	if err != nil {
 		return nil, err
 	}
-	if accountPlan, err = accountPlan.CatchUp(s.Servers.PushAndVerify); err != nil { // only what is on record: the plan is not confirmed yet
+	if accountPlan, err = accountPlan.CatchUp(s.Servers.PushAndVerify); err != nil { // pushes only recorded state: the plan is unconfirmed
 		return nil, err
 	}
 	for _, acc := range accountPlan.Accounts {
@@ -37,11 +37,11 @@ func (r *Rollout) planAccounts(edit space.AccountEdit) (*space.AccountPlan, erro
 		if warning := keydir.RevocationsWarning(s.Dir, acc.Stored, acc.Spec.MaxJWT); warning != "" {
 			r.plan.Warn(apply.Note, apply.KindAccount, label, warning)
 		}
-		rest := slices.DeleteFunc(slices.Clone(acc.Diff), func(line string) bool {
+		otherDiffs := slices.DeleteFunc(slices.Clone(acc.Diff), func(line string) bool {
 			return strings.HasPrefix(line, "signing_keys") || strings.HasPrefix(line, "revocations")
 		})
-		if acc.NotPushed && len(rest) > 0 {
-			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(rest))
+		if acc.NotPushed && len(otherDiffs) > 0 {
+			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(otherDiffs))
 		} else if (acc.Change != keydir.None || acc.NotPushed) && !r.plan.Pending() {
 			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(acc.Action(s.Loaded).Diff))
 		}
@@ -54,32 +54,34 @@ func (r *Rollout) planAccounts(edit space.AccountEdit) (*space.AccountPlan, erro
 
 // planSystem plans the keys of the profiles in the system account.
 func (r *Rollout) planSystem() (*space.SystemEdit, error) {
+	s := r.space
 	usersOf := func(profile string) []keydir.Issued {
-		return r.planner.Credentials(func(i keydir.Issued) bool { return i.Profile == profile && r.space.SignedBySystemKey(i) })
+		return r.planner.Credentials(func(i keydir.Issued) bool { return i.Profile == profile && s.SignedBySystemKey(i) })
 	}
 	var rekeyed []string
-	for _, p := range apply.Profiles(r.space.Contract) {
-		if record.HasSystemKey(r.space.Contract, r.space.Topology, p) && r.planner.Revived(p.Name, usersOf(p.Name)) != "" {
+	for _, p := range apply.Profiles(s.Contract) {
+		if record.HasSystemKey(s.Contract, s.Topology, p) && r.planner.Revived(p.Name, usersOf(p.Name)) != "" {
 			rekeyed = append(rekeyed, p.Name)
 		}
 	}
-	system, err := r.space.SystemKeys(rekeyed...)
+	system, err := s.SystemKeys(rekeyed...)
 	if err != nil {
 		return nil, err
 	}
-	for _, a := range system.Actions {
-		if a.Kind == provision.KindAccount {
-			r.plan.Warn(apply.Repair, apply.KindAccount, a.Name, "a server has another version of the system account, so it needs a push")
+	for _, action := range system.Actions {
+		if action.Kind == provision.KindAccount {
+			r.plan.Warn(apply.Repair, apply.KindAccount, action.Name, "a server has another version of the system account, so it needs a push")
 			continue
 		}
-		_, name, _ := strings.Cut(a.Name, "/")
+		_, name, _ := strings.Cut(action.Name, "/")
 		if !r.planner.Edited(apply.KindProfile, r.planner.Renames.Of(name)) {
-			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+a.Action+"d")
+			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+action.Action+"d")
 		}
-		if users := usersOf(name); a.Action != provision.Update {
+		users := usersOf(name)
+		if action.Action != provision.Update {
 			r.planner.Reissue(users, true, "the profile gets another signing key")
 			r.plan.Logins.Ended = append(r.plan.Logins.Ended, slice.Map(users, changelog.LoginOf)...)
-		} else if added := apply.NewParams(r.old, r.space.Contract, name); added != "" {
+		} else if added := apply.NewParams(r.old, s.Contract, name); added != "" {
 			r.planner.Reissue(users, false, "the profile has the new parameter "+added)
 		}
 	}
@@ -87,9 +89,8 @@ func (r *Rollout) planSystem() (*space.SystemEdit, error) {
 }
 
 // serverClaims decodes the servers' JWTs of an account, and warns where they differ from the directory's.
-func (r *Rollout) serverClaims(acc space.AccountState) []*jwt.AccountClaims {
-	var out []*jwt.AccountClaims
-	for _, token := range acc.Spec.Held {
+func (r *Rollout) serverClaims(acc space.AccountState) (out []*jwt.AccountClaims) {
+	for _, token := range acc.Spec.Held { // the servers' JWTs
 		claims, err := jwt.DecodeAccountClaims(token)
 		if err == nil {
 			out = append(out, claims)
@@ -99,8 +100,8 @@ func (r *Rollout) serverClaims(acc space.AccountState) []*jwt.AccountClaims {
 				"a server does not have the policy as last applied, so the account needs a push")
 			continue
 		}
-		for _, k := range acc.Scoped {
-			r.planner.NoteDrift(k.Profile, jwtplan.ScopeIn(acc.Stored.Claims, k.Key), jwtplan.ScopeIn(claims, k.Key))
+		for _, scoped := range acc.Scoped {
+			r.planner.NoteDrift(scoped.Profile, jwtplan.ScopeIn(acc.Stored.Claims, scoped.Key), jwtplan.ScopeIn(claims, scoped.Key))
 		}
 	}
 	return out
@@ -108,22 +109,22 @@ func (r *Rollout) serverClaims(acc space.AccountState) []*jwt.AccountClaims {
 
 // planScopes finds the keys whose scope changes, and counts their connected users.
 func (r *Rollout) planScopes(acc space.AccountState, onServers []*jwt.AccountClaims) error {
-	changed := map[string]string{} // profiles, by key
+	changed := map[string]string{} // the profile of each changed signing key
 	scopes := map[string]jwtplan.Rescoped{}
-	for _, k := range acc.Scoped {
-		had := jwtplan.ScopeIn(acc.Stored.Claims, k.Key)
-		if had == nil {
+	for _, scoped := range acc.Scoped {
+		stored := jwtplan.ScopeIn(acc.Stored.Claims, scoped.Key)
+		if stored == nil {
 			continue
 		}
-		next, err := r.space.ScopeOf(k)
+		next, err := r.space.ScopeOf(scoped)
 		if err != nil {
 			return err
 		}
-		r.planner.NoteScope(k.Profile, had, next)
+		r.planner.NoteScope(scoped.Profile, stored, next)
 		for _, claims := range onServers {
-			if inForce := jwtplan.ScopeIn(claims, k.Key); len(jwtplan.ScopeEdits(next, inForce)) > 0 {
-				changed[k.Key] = k.Profile
-				scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: inForce, Has: next}
+			if enforced := jwtplan.ScopeIn(claims, scoped.Key); len(jwtplan.ScopeEdits(next, enforced)) > 0 {
+				changed[scoped.Key] = scoped.Profile
+				scopes[scoped.Key] = jwtplan.Rescoped{Profile: scoped.Profile, Had: enforced, Has: next}
 			}
 		}
 	}

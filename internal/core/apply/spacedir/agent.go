@@ -2,27 +2,25 @@ package spacedir
 
 import (
 	"io"
-	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// checkSigner refuses a new account that the operator's key cannot sign. The other accounts were checked by their true size.
+// checkSigner refuses a new account whose estimated JWT is too large for an ssh-agent to sign. Existing accounts were checked by their real size.
 func checkSigner(s *space.Space, all []space.AccountState) error {
-	if !slices.ContainsFunc(all, func(acc space.AccountState) bool { return acc.Change == keydir.Create }) {
+	created := slice.Filter(all, func(acc space.AccountState) bool { return acc.Change == keydir.Create })
+	if len(created) == 0 {
 		return nil
 	}
 	sizes, err := jwtplan.Sizes(s.Contract)
 	if err != nil {
 		return err
 	}
-	for _, acc := range all {
-		if acc.Change != keydir.Create {
-			continue
-		}
+	for _, acc := range created {
 		if err := checkNewSize(s, s.AccountLabel(acc.Name), sizes[acc.Name]); err != nil {
 			return err
 		}
@@ -34,31 +32,31 @@ func checkNewSize(s *space.Space, account string, size int) error {
 	if s.Dir != nil {
 		return s.Dir.CheckSigner(account, size, 0)
 	}
-	a, err := s.Agent()
+	agent, err := s.Agent()
 	if err != nil {
 		return err
 	}
-	if key, err := a.Reserve(keydir.ForOperator, keydir.OperatorPurpose); key == nil {
+	if key, err := agent.Reserve(keydir.ForOperator, keydir.OperatorPurpose); key == nil {
 		return err
 	}
-	return a.CheckSize(account, size, 0)
+	return agent.CheckSize(account, size, 0)
 }
 
-// rehearse plans a first apply, and returns what refuses it.
+// rehearse plans a first apply before the directory is made, and returns the plan's error. Making the directory uses up a key of the ssh-agent.
 func (t Target) rehearse(req target.Request) error {
 	if !space.NeedsRehearsal(t.Agent, req.PlanOnly, req.Server, t.Dir) {
 		return nil
 	}
 	req.Notes, req.PlanOnly = io.Discard, true
-	dry, err := t.Plan(req)
+	dryRun, err := t.Plan(req)
 	if err == nil {
-		dry.Close()
+		dryRun.Close()
 	}
 	return err
 }
 
-// keysPlace says in the plan for a new directory which of its keys are in the agent.
-func keysPlace(offer keydir.Offer) string {
+// agentKeysText returns the text that tells, in the plan for a new directory, which keys come from the ssh-agent.
+func agentKeysText(offer keydir.Offer) string {
 	if offer.Empty() {
 		return ""
 	}

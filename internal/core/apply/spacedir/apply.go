@@ -30,11 +30,11 @@ import (
 // Target is a space directory as the target of apply. A policy is applied to the space that has the policy's name.
 type Target struct {
 	Dir   string
-	Fit   *space.FitRequest
-	Agent keydir.Offer
+	Fit   *space.FitRequest // if set, the doctor checks the servers first
+	Agent keydir.Offer      // the keys of an ssh-agent that may be used in place of key files
 }
 
-// Home implements target.Target.
+// Home implements [target.Target].
 func (t Target) Home() string { return record.Home(t.Dir) }
 
 // Rollout is the plan of a policy for a directory, which stays locked until Close.
@@ -46,7 +46,7 @@ type Rollout struct {
 	planner *jwtplan.Planner   // decides about profiles and users
 	plan    *apply.Plan        // collects the lines that the user sees
 
-	// What Apply carries out. Only [Rollout.planAll] sets these fields.
+	// The changes that Apply carries out. Only [Rollout.planAll] sets these fields.
 	newKeys       []nkeys.KeyPair
 	revokedBefore map[string]bool // by [minted.ID]: the listed users' credentials that were revoked by hand before the plan
 	accounts      *space.AccountPlan
@@ -54,17 +54,18 @@ type Rollout struct {
 	stores        *target.Stores
 }
 
-// Plan implements target.Target. Unless the request is PlanOnly, a missing directory is made.
+// Plan implements [target.Target]. Unless the request is PlanOnly, a missing directory is made.
 func (t Target) Plan(req target.Request) (target.Rollout, error) {
 	if found := contract.AsFound(req.Policy); len(found) > 0 {
-		return nil, exit.Refused(&problem.Problem{Pos: found[0].Pos, What: "user " + found[0].Name + " is as found, but a space directory has no such users",
+		return nil, exit.Refused(&problem.Problem{Pos: found[0].Pos,
+			What: "user " + found[0].Name + " is as found, but a space directory has no such users",
 			Hint: "name the place where it was found, with --conf FILE or --nsc ACCOUNT"}, "")
 	}
-	env, asked := space.OfTarget(t.Dir, req)
+	env, spaceReq := space.OfTarget(t.Dir, req)
 	space.UseAgent(env, t.Agent)
-	asked.Name = req.Policy.Name
-	asked.Fit = t.Fit
-	s := space.NewSpace(env, asked, space.ToApply)
+	spaceReq.Name = req.Policy.Name
+	spaceReq.Fit = t.Fit
+	s := space.NewSpace(env, spaceReq, space.ToApply)
 	s.Contract = req.Policy
 	s.Topology, _ = s.Contract.Topology("")
 	if err := keydir.CheckCaseCollisions(t.Dir, s.Name, s.Topology.Accounts[1:]...); err != nil {
@@ -78,7 +79,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		if err := t.rehearse(req); err != nil {
 			return nil, err
 		}
-		where += " (new, with an operator of its own" + keysPlace(t.Agent) + ")"
+		where += " (new, with an operator of its own" + agentKeysText(t.Agent) + ")"
 	}
 	if err := errors.Join(record.CheckName(s.Contract, s.Name), space.CheckDirMade(s.Request)); err != nil {
 		return nil, err
@@ -114,7 +115,7 @@ func openRollout(s *space.Space, req target.Request, plan *apply.Plan) (r *Rollo
 		if added, removed, err = compareAccounts(s.Loaded, old, plan); err != nil {
 			return nil, nil, err
 		}
-		s.KeepEmpty(removed) // without profiles they admit nobody, and they keep their stores for a revert
+		s.KeepEmpty(removed) // without profiles these accounts admit no user; they keep their stores in case the change is reverted
 		req.Policy = s.Contract
 	}
 	state := target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}
@@ -123,7 +124,7 @@ func openRollout(s *space.Space, req target.Request, plan *apply.Plan) (r *Rollo
 
 // planAll connects to the servers, and plans the keys, the users, the accounts and the stores. Each step builds on the earlier results.
 func (r *Rollout) planAll(added []string) (err error) {
-	if err := target.InTurn(r.noteOthers, r.connect, r.checkConditions); err != nil {
+	if err := target.InTurn(r.noteOtherSpaces, r.connect, r.checkConditions); err != nil {
 		return err
 	}
 	if r.newKeys, err = r.planProfiles(); err != nil {
@@ -155,20 +156,19 @@ func (r *Rollout) planAll(added []string) (err error) {
 	return r.planRecord()
 }
 
-// Plan implements target.Rollout.
+// Plan implements [target.Rollout].
 func (r *Rollout) Plan() *apply.Plan { return r.plan }
 
-// Holders implements target.Rollout.
+// Holders implements [target.Rollout].
 func (r *Rollout) Holders() map[string]apply.Credential { return r.planner.Holders() }
 
-// Close unlocks the directory and ends the connections.
+// Close unlocks the directory and closes the connections.
 func (r *Rollout) Close() {
 	r.stores.Close()
 	r.space.Close()
 }
 
-// lastApplied returns the policy that was last applied to a space. It returns nil for a new space, and for a policy that only provision
-// space has set up.
+// lastApplied returns the policy that was last applied to a space, or nil if the space is new or only cotalctl provision space has deployed it.
 func lastApplied(rec record.Record) (*contract.Contract, error) {
 	if rec.Contract == "" {
 		return nil, nil
@@ -188,7 +188,7 @@ func lastApplied(rec record.Record) (*contract.Contract, error) {
 }
 
 // compareAccounts returns the accounts that the policy adds, and the accounts of the directory that the policy no longer has. It refuses
-// to move the first account, whose file is named by position.
+// to move the first account, because the directory stores that account by its position and not by its name.
 func compareAccounts(s record.Loaded, old *contract.Contract, plan *apply.Plan) (added, removed []string, err error) {
 	stored, err := s.Dir.AccountIDs(s.Name)
 	before := old.Topologies[0].Accounts
@@ -205,8 +205,8 @@ func compareAccounts(s record.Loaded, old *contract.Contract, plan *apply.Plan) 
 	return added, removed, err
 }
 
-// noteOthers warns that the directory's other spaces stay active. A user who has renamed a policy may not expect that.
-func (r *Rollout) noteOthers() error {
+// noteOtherSpaces warns that the directory's other spaces stay active. A user who has renamed a policy may not expect that.
+func (r *Rollout) noteOtherSpaces() error {
 	s := r.space
 	if s.Provisioned() || s.Dir == nil {
 		return nil
@@ -230,7 +230,7 @@ func (r *Rollout) connect() error {
 	return target.InTurn(r.space.Start, r.space.CheckFitness, r.space.Servers.CheckAccess)
 }
 
-// checkConditions puts the warnings into the plan. It refuses a superseded directory before its old list of users causes other errors.
+// checkConditions adds the directory's warnings to the plan. It refuses a superseded directory before its old user list causes other errors.
 func (r *Rollout) checkConditions() error {
 	warnings, err := r.space.Conditions(condition.Apply)
 	for _, f := range warnings {
@@ -239,27 +239,27 @@ func (r *Rollout) checkConditions() error {
 	return err
 }
 
-// planStores compares the streams, buckets and consumers with the servers. It does not ask the accounts in withoutStores. It returns the
+// planStores compares the streams, buckets and consumers with the servers. It skips the accounts in withoutStores. It returns the
 // number of replicas to record, which follows the size of the cluster until the space has a store.
 func (r *Rollout) planStores(stores *target.Stores, withoutStores []string) (replicas int, err error) {
 	s := r.space
-	space.CacheSigningKeys(s.Env) // apply replaces no account's own key, and needs the key for each batch of stores
+	space.CacheSigningKeys(s.Env) // each batch of stores needs the account's signing key, which apply never replaces
 	wanted := s.Stores()
-	wanted.Single = s.Dir == nil || s.Servers.Broker != nil // only the directory's own stores change
+	wanted.Single = s.Dir == nil || s.Servers.Broker != nil // the server is embedded, so only the directory's own stores change
 	wanted.Servers = len(s.Servers.Examined())
 	if wanted.Single {
 		if stores.Fleeting, err = space.InMemory(s.Loaded); err != nil {
 			return 0, err
 		}
 	}
-	if len(r.req.Delete) == 0 { // a deletion makes room
+	if len(r.req.Delete) == 0 { // a deletion frees storage, so the current capacities would be too low
 		provision.SetCapacities(wanted, s.Servers.Capacities())
 	}
 	replicas = s.Info.Replicas
 	if err = stores.Compare(wanted, withoutStores); err == nil && !stores.Exist() {
 		replicas = wanted.Replicas
 	}
-	r.judgeStores(stores, replicas, err)
+	r.checkStoreLimits(stores, replicas, err)
 	return replicas, cmp.Or(stores.Refuse(err), stores.AssessUnseen(r.req.Offline))
 }
 
@@ -278,14 +278,14 @@ func (r *Rollout) planRecord() error {
 	return err
 }
 
-// Apply carries out the plan, in an order that lets the next run finish a killed one. Revocations reach the accounts before the old policy
-// is replaced. A key is recorded, and so usable by mint, only after its account and seed are written.
+// Apply carries out the plan, in an order that lets the next run finish a killed run. Revocations reach the accounts before the old policy is
+// replaced. A key is recorded, and so usable by mint, only after its account and seed are written.
 func (r *Rollout) Apply() error {
 	s := r.space
 	begin := func() error { return r.state.Begin(r.req) }
-	policy := func() error { return r.state.Record(r.req) }
-	err := target.InTurn(r.planner.PrepareOut, s.Servers.Fitness.Record, begin, r.writeRoster, r.renameMinted, r.writeAccounts, r.writeKeys, policy,
-		s.WriteRecord, s.WriteConfig, s.Servers.Record, r.system.Store, s.Servers.PushAndVerify, r.issueUsers, r.stores.Apply)
+	recordPolicy := func() error { return r.state.Record(r.req) }
+	err := target.InTurn(r.planner.PrepareOut, s.Servers.Fitness.Record, begin, r.writeListedUsers, r.renameMinted, r.writeAccounts, r.writeKeys,
+		recordPolicy, s.WriteRecord, s.WriteConfig, s.Servers.Record, r.system.Store, s.Servers.PushAndVerify, r.issueUsers, r.stores.Apply)
 	r.plan.Applied = err == nil
 	return err
 }
@@ -339,10 +339,11 @@ func (r *Rollout) Conclude() error {
 	if err := r.stores.Conclude(); err != nil || !r.plan.Applied || len(r.planner.LockedOut) == 0 {
 		return err
 	}
-	return condition.FailureAfter(s.Facts(), condition.RevokeByRecord, "the recorded credentials of "+apply.Names(sorted.Set(r.planner.LockedOut))+" are revoked")
+	done := "the recorded credentials of " + apply.Names(sorted.Set(r.planner.LockedOut)) + " are revoked"
+	return condition.FailureAfter(s.Facts(), condition.RevokeByRecord, done)
 }
 
-// verifyCallout fails unless the callout's instances serve the policy. It names the open logins that the change does not reach.
+// verifyCallout fails unless the callout's instances serve the policy. It reports the connected logins that keep their old permissions.
 func (r *Rollout) verifyCallout() error {
 	s := r.space
 	if !s.Info.Callout || !s.Servers.External() {

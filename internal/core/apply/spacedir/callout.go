@@ -25,7 +25,7 @@ type calloutRollout struct {
 	addAdmin bool                   // the key for cotalctl login must be made
 }
 
-// PlanCallout implements calloutsetup.Target.
+// PlanCallout implements [calloutsetup.Target].
 func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, error) {
 	if rec, err := record.Read(t.Dir, req.Space); err != nil {
 		return nil, err
@@ -33,9 +33,9 @@ func (t Target) PlanCallout(req calloutsetup.Request) (calloutsetup.Rollout, err
 		return nil, exit.Refused(fmt.Errorf("%s has no space %s", show.Path(t.Dir), req.Space),
 			"make it with cotalctl apply or cotalctl provision space, or name the target with --dir, --nsc or --conf")
 	}
-	env, asked := space.OfTarget(t.Dir, req.Request)
-	asked.Name = req.Space
-	s, err := space.Open(env, asked, space.ToSetUpCallout)
+	env, spaceReq := space.OfTarget(t.Dir, req.Request)
+	spaceReq.Name = req.Space
+	s, err := space.Open(env, spaceReq, space.ToSetUpCallout)
 	if err != nil {
 		return nil, err
 	}
@@ -69,13 +69,13 @@ func planCallout(s *space.Space, want calloutsetup.Request, plan *calloutsetup.P
 	if addAdmin {
 		plan.Change("+ key in the system account, with which cotalctl login lists and drops connections")
 	}
-	return &calloutRollout{s, plan, callout, inspected, addAdmin}, planSentinel(s, want, plan)
+	return &calloutRollout{space: s, plan: plan, callout: callout, accounts: inspected, addAdmin: addAdmin}, planSentinel(s, want, plan)
 }
 
-// Close implements calloutsetup.Rollout.
+// Close implements [calloutsetup.Rollout].
 func (r *calloutRollout) Close() { r.space.Close() }
 
-// Plan implements calloutsetup.Rollout.
+// Plan implements [calloutsetup.Rollout].
 func (r *calloutRollout) Plan() *calloutsetup.Plan { return r.plan }
 
 // checkRules compares the rules of the logins file with the space.
@@ -114,13 +114,13 @@ func planCalloutKeys(s record.Loaded, want calloutsetup.Request, plan *calloutse
 
 // calloutSpec returns the spec of an account. In the contract's accounts it changes only the service's signing key.
 func calloutSpec(s *space.Space, callout *calloutsetup.Operator, name string) space.Spec {
-	own := name == keydir.CalloutAccount
+	isCallout := name == keydir.CalloutAccount
 	spec := space.NewSpecBuilder(s.Env, s.Loaded, space.AccountEdit{}).Spec(name)
-	spec.MayBeNew = own
-	spec.Keep = !own
+	spec.MayBeNew = isCallout
+	spec.Keep = !isCallout
 	spec.Claims = func(c *jwt.AccountClaims) {
 		c.SigningKeys.Remove(callout.Record.Retired...)
-		if own {
+		if isCallout {
 			c.SigningKeys.Add(callout.Issuer())
 			callout.Delegate(c)
 		} else if key := callout.Record.Signers[name]; key != "" {
@@ -162,12 +162,12 @@ func planSentinel(s *space.Space, want calloutsetup.Request, plan *calloutsetup.
 	return err
 }
 
-// Apply implements calloutsetup.Rollout. If the callout's account is new, it first creates it empty, since the service's files refer to it.
+// Apply implements [calloutsetup.Rollout]. It first creates a new callout account empty, because the service's files refer to that account.
 func (r *calloutRollout) Apply() error {
 	s := r.space
-	if own := r.accounts[len(r.accounts)-1]; own.Change == keydir.Create {
-		own.Spec.Claims = nil
-		if err := space.WriteAccounts(s, own.Spec); err != nil {
+	if calloutAccount := r.accounts[len(r.accounts)-1]; calloutAccount.Change == keydir.Create {
+		calloutAccount.Spec.Claims = nil
+		if err := space.WriteAccounts(s, calloutAccount.Spec); err != nil {
 			return err
 		}
 	}
@@ -181,7 +181,7 @@ func (r *calloutRollout) Apply() error {
 	return r.callout.Commit(account.Public, key, store, func() error { return target.InTurn(s.WriteRecord, r.writeAdmin, push, s.Servers.Record) })
 }
 
-// Conclude implements calloutsetup.Rollout.
+// Conclude implements [calloutsetup.Rollout].
 func (r *calloutRollout) Conclude() error {
 	s := r.space
 	if !s.Request.PlanOnly {

@@ -3,6 +3,6 @@
 // Package jwtplan decides about profiles and users, and package target about streams and consumers. This package gives them the directory's
 // accounts and records, and orders the writes so that the next run can finish a killed run.
 //
-// A plan must not write anything but what is on record already. The package must not print a plan or ask for consent; package rollout
-// does that.
+// A plan must not write or push anything that the directory has not recorded already. The package must not print a plan or ask for consent; package
+// rollout does that.
 package spacedir

@@ -25,24 +25,25 @@ var whenLowered = map[string]string{
 	contract.LimitConsumers:   "consumers beyond it stay, but none can be added to their stream",
 }
 
-// planLimits warns of lowered limits, and refuses storage that the server cannot promise.
+// planLimits warns of lowered limits, and refuses storage limits that the server cannot reserve.
 func (r *Rollout) planLimits(all []space.AccountState) error {
 	total, added := map[string]int64{}, map[string]int64{}
 	for _, acc := range all {
-		held := inForce(acc)
+		enforced := enforcedClaims(acc)
 		for key, limit := range r.space.Topology.Limits[acc.Name] {
-			was := *jwtplan.LimitIn(held, key)
-			if acc.Stored != nil && (was < 0 || limit.Value < was) {
+			oldLimit := *jwtplan.LimitIn(enforced, key)
+			if acc.Stored != nil && (oldLimit < 0 || limit.Value < oldLimit) {
 				r.plan.Warn(apply.Note, apply.KindAccount, acc.Name, "the limit on "+key+" is lowered: "+whenLowered[key])
 			}
-			total[key] = contract.Sum(total[key], max(was, limit.Value)) // an account that gives up room may be pushed last
-			added[key] = max(added[key], limit.Value-max(0, was))
+			total[key] = contract.Sum(total[key], max(oldLimit, limit.Value)) // the higher limit: an account that lowers its limit may be pushed last
+			added[key] = max(added[key], limit.Value-max(0, oldLimit))
 		}
 	}
 	for _, key := range sorted.Keys(space.StorageSetting) {
 		_, before := r.old.Reserved(key)
 		_, after := r.space.Contract.Reserved(key)
-		if grows := added[key] > 0 || total[key] > 0 && after > before; grows && r.space.Dir != nil && !r.space.Request.Offline {
+		grows := added[key] > 0 || total[key] > 0 && after > before
+		if grows && r.space.Dir != nil && !r.space.Request.Offline {
 			if err := r.checkRoom(key, total[key], added[key]); err != nil {
 				return err
 			}
@@ -51,30 +52,31 @@ func (r *Rollout) planLimits(all []space.AccountState) error {
 	return nil
 }
 
-// inForce returns the claims that a server has for the account, or those of an account without limits.
-func inForce(acc space.AccountState) *jwt.AccountClaims {
-	for _, token := range acc.Spec.Held {
+// enforcedClaims returns the claims that a server has for the account, or else claims without limits.
+func enforcedClaims(acc space.AccountState) *jwt.AccountClaims {
+	for _, token := range acc.Spec.Held { // the servers' JWTs
 		if claims := (&jwt.AccountClaims{}); keydir.Payload(token, claims) == nil {
 			return claims
 		}
 	}
-	none := jwt.NewAccountClaims("-")
-	none.Limits.DiskStorage, none.Limits.MemoryStorage = jwt.NoLimit, jwt.NoLimit
-	return none
+	unlimited := jwt.NewAccountClaims("-")
+	unlimited.Limits.DiskStorage, unlimited.Limits.MemoryStorage = jwt.NoLimit, jwt.NoLimit
+	return unlimited
 }
 
-// checkRoom compares the limits with the storage of a server without a cluster. Such a server reserves every account's limits. If they do
-// not fit, it still accepts the JWT, but keeps the old limits, and starts the account without JetStream the next time.
+// checkRoom compares the limits with the storage of a standalone server, which reserves every account's limits. If the limits do not fit, the server
+// still accepts the JWT, but keeps the old limits, and after a restart leaves the account without JetStream.
 func (r *Rollout) checkRoom(key string, total, added int64) error {
 	rooms, err := space.StandaloneRooms(r.space)
 	if err != nil || rooms == nil {
 		return err
 	}
 	others, err := r.space.Dir.ClaimsOutside(r.space.Name)
-	elsewhere, _ := space.SumOfLimits(others, key)
+	otherSpaces, _ := space.SumOfLimits(others, key)
 	limited, unlimited := r.space.Contract.Reserved(key)
 	room := rooms[key]
-	atStart, atPush := contract.Sum(total, elsewhere, max(unlimited, room.Reserved-limited)), contract.Sum(room.Reserved, added)
+	atStart := contract.Sum(total, otherSpaces, max(unlimited, room.Reserved-limited))
+	atPush := contract.Sum(room.Reserved, added)
 	if need := max(atStart, atPush); need >= room.Max { // for an account that had no limit, the server wants one byte more
 		r.plan.Warn(apply.Refused, apply.KindPolicy, r.space.Name, fmt.Sprintf("refused: the server would reserve %d bytes of %s for the limits of all "+
 			"accounts and for streams, and must stay below %d: raise its %s, or lower some limits in a run of their own", need, key, room.Max,
@@ -83,8 +85,8 @@ func (r *Rollout) checkRoom(key string, total, added int64) error {
 	return err
 }
 
-// judgeStores refuses replicas and new stores that exceed a limit. failure is the error from comparing the stores, or nil.
-func (r *Rollout) judgeStores(stores *target.Stores, replicas int, failure error) {
+// checkStoreLimits refuses replicas and new stores that exceed a limit. failure is the error from comparing the stores, or nil.
+func (r *Rollout) checkStoreLimits(stores *target.Stores, replicas int, failure error) {
 	for _, p := range r.space.Contract.Overruns(int64(replicas)) {
 		r.plan.Warn(apply.Refused, apply.KindStream, "streams and buckets", "refused: "+p.What)
 	}
@@ -95,6 +97,7 @@ func (r *Rollout) judgeStores(stores *target.Stores, replicas int, failure error
 		}
 	}
 	if failure != nil && r.old != nil && r.old.Topologies[0].Limits != nil {
-		r.plan.AtLimit = connect.AccountFull(failure) || slices.ContainsFunc(r.planner.Diff, func(i apply.Item) bool { return i.Kind == apply.KindAccount })
+		accountChanges := slices.ContainsFunc(r.planner.Diff, func(i apply.Item) bool { return i.Kind == apply.KindAccount })
+		r.plan.AtLimit = connect.AccountFull(failure) || accountChanges
 	}
 }

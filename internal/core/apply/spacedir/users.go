@@ -42,7 +42,7 @@ func (r *Rollout) planProfiles() (newKeys []nkeys.KeyPair, err error) {
 	return newKeys, err
 }
 
-// readAccounts finds the credentials that are still valid, and drops the keys that a killed run left without a record.
+// readAccounts finds the credentials that are still valid, and drops the scoped keys that a killed run created but did not record.
 func (r *Rollout) readAccounts() error {
 	s, p := r.space, r.planner
 	if s.Dir == nil {
@@ -77,14 +77,13 @@ func (r *Rollout) readAccounts() error {
 	return nil
 }
 
-// planUsers decides which users get a new credential and which credentials are revoked. It returns the listed users' credentials
-// that were revoked by hand.
+// planUsers decides which credentials to issue and which to revoke. It returns the listed users' credentials that were revoked by hand.
 func (r *Rollout) planUsers() (revoked map[string]bool, err error) {
 	if u, listed := apply.SystemUser(r.planner.Req.Policy); listed {
 		return nil, &problem.Problem{Pos: u.Pos, What: "user " + u.Name + " is in the system account, where a space directory lists no users",
 			Hint: "make its credentials with cotalctl mint"}
 	}
-	if err := r.readRoster(); err != nil {
+	if err := r.readListedUsers(); err != nil {
 		return nil, err
 	}
 	if !r.planner.Roster.InUse && r.old != nil && len(r.old.Users) > 0 && !r.req.Force {
@@ -92,8 +91,8 @@ func (r *Rollout) planUsers() (revoked map[string]bool, err error) {
 	}
 	revoked = map[string]bool{}
 	r.planner.LosesRenewals = true
-	for _, m := range r.planner.Roster.Users {
-		revoked[minted.ID(m.Newest())] = m.Revoked
+	for _, user := range r.planner.Roster.Users {
+		revoked[minted.ID(user.Newest())] = user.Revoked
 	}
 	r.planner.RenameUsers(r.planner.Roster)
 	r.planner.KeepUnrevoked()
@@ -109,8 +108,8 @@ func (r *Rollout) planUsers() (revoked map[string]bool, err error) {
 	return revoked, r.planner.PlanUsers()
 }
 
-// readRoster reads the roster and the servers' account JWTs, which may have revocations that the directory lacks.
-func (r *Rollout) readRoster() (err error) {
+// readListedUsers reads the record of the listed users, and the servers' account JWTs, which may have revocations that the directory lacks.
+func (r *Rollout) readListedUsers() (err error) {
 	s, p := r.space, r.planner
 	if s.Dir == nil {
 		return nil
@@ -119,11 +118,11 @@ func (r *Rollout) readRoster() (err error) {
 		return err
 	}
 	for _, acc := range sorted.Values(p.Accounts) {
-		held, err := s.Servers.JWTsOf(acc.Claims.Subject)
+		serverJWTs, err := s.Servers.JWTsOf(acc.Claims.Subject)
 		if err != nil {
 			return err
 		}
-		for _, token := range held {
+		for _, token := range serverJWTs {
 			if claims, err := jwt.DecodeAccountClaims(token); err == nil { // planAccounts reports JWTs that do not decode
 				acc.Held = append(acc.Held, claims)
 			}
@@ -143,7 +142,7 @@ func userSigners(s *space.Space) func(jwtplan.SignerID) (*jwtplan.Signer, error)
 			}
 			read[id.Account] = acc
 		}
-		if id.Scoped != "" && jwtplan.ScopeIn(acc.Claims, id.Scoped) == nil { // its users would have no limits
+		if id.Scoped != "" && jwtplan.ScopeIn(acc.Claims, id.Scoped) == nil { // without a scope, the key's users would be unrestricted
 			return nil, fmt.Errorf("account %s: scoped signing key %s: %w", acc.Name, id.Scoped, keydir.ErrNotFound)
 		}
 		key, err := s.Dir.SignerOf(acc, cmp.Or(id.Scoped, acc.Signing))
@@ -157,7 +156,7 @@ func userSigners(s *space.Space) func(jwtplan.SignerID) (*jwtplan.Signer, error)
 	}
 }
 
-// renameMinted lets revoke find the credentials of a renamed profile by their new names.
+// renameMinted rewrites the records of a renamed profile, so that cotalctl revoke finds its credentials by their new names.
 func (r *Rollout) renameMinted() error {
 	if len(r.planner.Renames) == 0 {
 		return nil
@@ -169,26 +168,26 @@ func (r *Rollout) issueUsers() error {
 	if err := r.planner.Mint(userSigners(r.space)); err != nil {
 		return err
 	}
-	return target.InTurn(r.writeRoster, r.planner.WriteFiles, r.planner.RemoveEndedFiles)
+	return target.InTurn(r.writeListedUsers, r.planner.WriteFiles, r.planner.RemoveEndedFiles)
 }
 
-// writeRoster keeps the revocations that were made since the plan. A new credential would undo one, so it is not handed out.
-func (r *Rollout) writeRoster() error {
+// writeListedUsers saves the listed users, and keeps the revocations made since the plan. It fails if a new credential would undo one of them.
+func (r *Rollout) writeListedUsers() error {
 	s, p := r.space, r.planner
 	return s.Update(func(accounts.Locked) error {
-		now, err := s.Dir.Roster(s.Name)
+		current, err := s.Dir.Roster(s.Name)
 		if err != nil {
 			return err
 		}
-		for _, name := range sorted.Keys(now.Users) {
-			if !now.Users[name].Revoked || r.revokedBefore[minted.ID(now.Users[name].Newest())] {
+		for _, name := range sorted.Keys(current.Users) {
+			if !current.Users[name].Revoked || r.revokedBefore[minted.ID(current.Users[name].Newest())] {
 				continue
 			}
 			if slices.ContainsFunc(p.Orders, func(o jwtplan.UserOrder) bool { return o.Name == p.Renames.Of(name) }) {
 				return exit.Refused(fmt.Errorf("user %s was revoked while this command ran; no credential was written", name), "run it again")
 			}
-			if m := p.Roster.Users[p.Renames.Of(name)]; m != nil {
-				m.Revoked = true
+			if user := p.Roster.Users[p.Renames.Of(name)]; user != nil {
+				user.Revoked = true
 			}
 		}
 		return s.Dir.WriteRoster(s.Name, p.Roster, s.Env.Now())

@@ -17,25 +17,25 @@ import (
 
 // accountsOf returns the accounts to examine, which are the space's and the system account. It also returns their expected state: the
 // directory's JWT and the signing keys that the directory knows.
-func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name string) ([]doctor.Account, []doctor.ExpectAccount, error) {
-	var options []doctor.Account
-	var expect []doctor.ExpectAccount
-	waiting := keydir.Waiting(record.Folder(d, name))
+func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name string,
+) (options []doctor.Account, expect []doctor.ExpectAccount, err error) {
+	pending := keydir.Waiting(record.Folder(d, name))
 	add := func(name, token string, known func(string) bool, declared *jwt.AccountClaims) error {
-		e, err := doctor.ExpectFrom(token, known)
+		expected, err := doctor.ExpectFrom(token, known)
 		if err != nil {
 			return err
 		}
-		e.Name = name
-		for _, set := range waiting { // a server that lacks such a revocation admits the user
-			for user, at := range set.Users[e.Key] {
-				e.Claims.Revocations[user] = max(e.Claims.Revocations[user], at)
+		expected.Name = name
+		for _, set := range pending { // revocations not yet in the directory's JWT: a server that lacks one admits the user
+			for user, at := range set.Users[expected.Key] {
+				expected.Claims.Revocations[user] = max(expected.Claims.Revocations[user], at)
 			}
 		}
 		if declared != nil {
-			e.Declare(declared)
+			expected.Declare(declared)
 		}
-		options, expect = append(options, doctor.Account{Name: name, Key: e.Key}), append(expect, e)
+		options = append(options, doctor.Account{Name: name, Key: expected.Key})
+		expect = append(expect, expected)
 		return nil
 	}
 	if name != "" {
@@ -49,33 +49,34 @@ func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name
 				return nil, nil, err
 			}
 		}
-		all, err := jwtplan.Passages(ct, t, name)
+		links, err := jwtplan.Passages(ct, t, name)
 		if err != nil {
 			return nil, nil, err
 		}
-		crossing := map[string][]jwtplan.Passage{}
-		for _, x := range all {
-			crossing[x.From], crossing[x.To] = append(crossing[x.From], x), append(crossing[x.To], x)
+		exportImports := map[string][]jwtplan.Passage{}
+		for _, link := range links {
+			exportImports[link.From] = append(exportImports[link.From], link)
+			exportImports[link.To] = append(exportImports[link.To], link)
 		}
 		for _, account := range t.Accounts {
 			acc := accounts[account]
-			kept, err := keptSigners(d, info, acc)
+			knownKeys, err := knownSigners(d, info, acc)
 			if err != nil {
 				return nil, nil, err
 			}
-			known := func(key string) bool { return slices.Contains(kept, key) }
-			if err := add(account, acc.JWT, known, space.DeclaredClaims(crossing[account], accounts, account)); err != nil {
+			known := func(key string) bool { return slices.Contains(knownKeys, key) }
+			if err := add(account, acc.JWT, known, space.DeclaredClaims(exportImports[account], accounts, account)); err != nil {
 				return nil, nil, err
 			}
 		}
-		if acc, err := d.Account(name, keydir.CalloutAccount); info.Callout && err == nil { // callout provision may have been killed before it
-			kept, err := keptSigners(d, info, acc)
-			if err = cmp.Or(err, add(keydir.CalloutAccount, acc.JWT, func(key string) bool { return slices.Contains(kept, key) }, nil)); err != nil {
+		if acc, err := d.Account(name, keydir.CalloutAccount); info.Callout && err == nil { // a killed callout provision leaves none
+			knownKeys, err := knownSigners(d, info, acc)
+			if err = cmp.Or(err, add(keydir.CalloutAccount, acc.JWT, func(key string) bool { return slices.Contains(knownKeys, key) }, nil)); err != nil {
 				return nil, nil, err
 			}
 		}
 	}
-	if d.Guest() { // the system account is the operator's, and the doctor's login shows that the directory's key is in it
+	if d.Guest() { // an external operator owns the system account, and the doctor's login proves that it has the directory's key
 		return options, expect, nil
 	}
 	token, err := d.SystemJWT()
@@ -87,15 +88,14 @@ func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name
 	return options, expect, err
 }
 
-// keptSigners returns the account's signing keys that the directory knows: it has the seed, or the key is scoped or belongs to a callout.
-func keptSigners(d *keydir.Dir, info keydir.SpaceInfo, acc *keydir.Account) ([]string, error) {
-	var out []string
+// knownSigners returns the account's signing keys that the directory knows: it has the seed, or the key is scoped or belongs to a callout.
+func knownSigners(d *keydir.Dir, info keydir.SpaceInfo, acc *keydir.Account) (out []string, err error) {
 	for key := range acc.Claims.SigningKeys {
-		kept, err := d.HasSeed(key)
+		hasSeed, err := d.HasSeed(key)
 		if err != nil {
 			return nil, err
 		}
-		if kept || acc.SignsForCallout(key) || slices.ContainsFunc(info.Scoped, func(s keydir.ScopedKey) bool { return s.Key == key }) {
+		if hasSeed || acc.SignsForCallout(key) || slices.ContainsFunc(info.Scoped, func(s keydir.ScopedKey) bool { return s.Key == key }) {
 			out = append(out, key)
 		}
 	}
@@ -103,9 +103,8 @@ func keptSigners(d *keydir.Dir, info keydir.SpaceInfo, acc *keydir.Account) ([]s
 	return out, nil
 }
 
-// systemProfiles are the profiles that have rows in the system account.
-func systemProfiles(ct *contract.Contract, t *contract.Topology) []string {
-	var out []string
+// systemProfiles returns the profiles that have rows in the system account.
+func systemProfiles(ct *contract.Contract, t *contract.Topology) (out []string) {
 	for _, p := range ct.Profiles {
 		if slices.Contains(compile.Accounts(ct, t, p), contract.SystemAccount) {
 			out = append(out, p.Name)

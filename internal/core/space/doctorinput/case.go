@@ -34,26 +34,26 @@ type Request struct {
 	Contract *contract.Contract // nil: check only whether the broker works
 	Topology *contract.Topology
 	Space    string // the space to examine; "" for none
-	Basis    string // see doctor.Expect
+	Basis    string // names the contract or policy in the report; see [Request.BasisOf]
 
 	Dir   string // space directory; if there is none, only the servers are checked
 	Ours  bool   // Dir is known to belong to this broker
 	Creds string // file of the system credential, if one was given
 
 	Servers      int            // servers in the cluster; 0: their answers must show that none is missing
-	Clusters     map[string]int // servers of further clusters, by name
+	Clusters     map[string]int // number of servers in each further cluster, by its name
 	Addresses    map[string]string
 	EqualConfig  bool
 	SingleServer bool
 	Timeout      time.Duration
 
-	Remedies doctor.Remedies // Provision and Mints are set here for a space of the directory
+	Remedies doctor.Remedies // for the hints; [New] sets Provision and Mints if the directory has the space
 
 	Active      bool   // also run the connect and schedule probes
 	ActiveCreds string // credential for the probes; "" mints one with the space's keys
 }
 
-// BasisOf names what the servers are judged by. file is where the user has the contract, or "" if it is the space's own.
+// BasisOf names the contract or policy that the servers are checked against. file is its path, or "" for the copy that the space stores.
 func (r Request) BasisOf(file string) string {
 	switch c := r.Contract; {
 	case c.Policy && file != "":
@@ -68,9 +68,9 @@ func (r Request) BasisOf(file string) string {
 
 // Case holds what the doctor examines and what it expects to find.
 type Case struct {
-	largestJWT int // of the directory's accounts, in bytes
+	largestJWT int // size in bytes of the directory's largest account JWT
 	req        Request
-	floors     func() (doctor.Floors, error) // computed in the background, because it compiles and signs every fixture
+	floors     func() (doctor.Floors, error) // the least server limits; computed in the background, since that signs every fixture
 	expect     doctor.Expect
 	options    doctor.Options
 	dir        *keydir.Dir // nil unless the directory belongs to the broker
@@ -92,7 +92,7 @@ func New(env *space.Env, r Request) (*Case, error) {
 		return c, nil
 	}
 	c.expect.SystemProfiles = append(systemProfiles(r.Contract, r.Topology), keydir.RepairProfile)
-	c.expect.Proof = sealed(r.Contract)
+	c.expect.Proof = hasSealedProfile(r.Contract)
 	c.floors = sync.OnceValues(func() (doctor.Floors, error) { return space.FloorsFor(r.Dir, r.Contract, r.Topology) })
 	go c.floors() //nolint:errcheck // Judge gets the same result
 	c.expect.Profiles = profilesOf(r.Contract, r.Topology)
@@ -141,8 +141,8 @@ func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
 	if err != nil || c.space == nil {
 		return o, err
 	}
-	c.space.beside, c.space.url = nc, connect.Redacted(nc.ConnectedUrl())
-	c.space.stated = sorted.Values(c.req.Addresses)
+	c.space.doctorConn, c.space.url = nc, connect.Redacted(nc.ConnectedUrl())
+	c.space.addresses = sorted.Values(c.req.Addresses)
 	if c.req.Active || c.req.ActiveCreds != "" {
 		o.Active, err = c.active()
 	}
@@ -152,41 +152,41 @@ func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
 // InDirectory reports whether the space directory belongs to the broker.
 func (c *Case) InDirectory() bool { return c.expect.Operator != "" }
 
-// Applied is what a plan of apply says about a policy's file. The zero value is for a run without one.
+// Applied holds the result of planning cotalctl apply for a policy file. It is the zero value if the run has no policy file.
 type Applied struct {
 	Enforcement *doctor.Enforcement
 	Plan        *apply.Plan // may be nil
-	Command     string      // applies the file
-	Home        string      // where apply has its records
+	Command     string      // the command that applies the file
+	Home        string      // where apply keeps its records
 }
 
-// Judge compares a snapshot with what c expects. It asks no process.
-func (c *Case) Judge(s *doctor.Snapshot, of Applied) (*doctor.Report, error) {
+// Judge compares a snapshot with what c expects. It does not contact the callout or other services.
+func (c *Case) Judge(s *doctor.Snapshot, applied Applied) (*doctor.Report, error) {
 	e := c.expect
-	if c.hasPlane || c.ownCallout() != "" || of.Plan != nil && of.Plan.Callout != "" {
+	if c.hasPlane || c.ownCallout() != "" || applied.Plan != nil && applied.Plan.Callout != "" {
 		e.Unasked = []string{"whether the callout and other services run"}
 	}
-	return c.judge(s, of, e)
+	return c.judge(s, applied, e)
 }
 
-func (c *Case) judge(s *doctor.Snapshot, of Applied, e doctor.Expect) (*doctor.Report, error) {
+func (c *Case) judge(s *doctor.Snapshot, applied Applied, e doctor.Expect) (*doctor.Report, error) {
 	floors, err := c.floors()
 	if err != nil {
 		return nil, err
 	}
-	if c.largestJWT > largeJWT { // a server must take the account's next JWT as one message, or nobody can be revoked
+	if c.largestJWT > largeJWT { // a server must take the account's next JWT as one message, or no user can be revoked
 		floors.Payload = max(floors.Payload, min(c.largestJWT+largeJWT, jwt.MaxTokenSize))
 	}
-	e.Enforcement = of.Enforcement
-	e.Remedies.Provision = cmp.Or(of.Command, e.Remedies.Provision)
-	if of.Plan != nil && of.Plan.Listed != nil {
-		e.Users = listedUsers(of.Plan.Listed)
-	}
-	if of.Plan != nil {
-		e.Leftovers = slices.Concat(e.Leftovers, of.Plan.LeftConsumers)
-	}
-	if of.Plan != nil && e.Shape == nil {
-		e.Served = slice.Map(of.Plan.Accounts, func(a apply.Served) doctor.ServedAccount { return doctor.ServedAccount(a) })
+	e.Enforcement = applied.Enforcement
+	e.Remedies.Provision = cmp.Or(applied.Command, e.Remedies.Provision)
+	if plan := applied.Plan; plan != nil {
+		if plan.Listed != nil {
+			e.Users = listedUsers(plan.Listed)
+		}
+		e.Leftovers = slices.Concat(e.Leftovers, plan.LeftConsumers)
+		if e.Shape == nil {
+			e.Served = slice.Map(plan.Accounts, func(a apply.Served) doctor.ServedAccount { return doctor.ServedAccount(a) })
+		}
 	}
 	compared := e.Shape != nil || e.Enforcement != nil && e.Enforcement.Unknown == ""
 	if !compared && c.req.Contract != nil && s.Health != nil {
@@ -195,7 +195,7 @@ func (c *Case) judge(s *doctor.Snapshot, of Applied, e doctor.Expect) (*doctor.R
 	return doctor.Judge(s, floors, e), nil
 }
 
-// addUses adds what the profiles do. Without its directory, it is not known which space of a contract is meant.
+// addUses adds the subjects and stores that the profiles use. For a contract this needs the directory, which tells the name of the space.
 func (c *Case) addUses() {
 	c.expect.Used = c.expect.Shape
 	if policy := c.req.Contract; c.expect.Used == nil && policy.Policy {
@@ -211,7 +211,7 @@ func (c *Case) addUses() {
 	}
 }
 
-// recognize returns the spaces of a contract that some of the streams are named after.
+// recognize finds the spaces of a contract on the servers, by matching the streams' names against the contract's name patterns.
 func recognize(ct *contract.Contract, t *contract.Topology, streams []string) (spaces []*shapes.Space) {
 	const marker = "zzspacezz"
 	if len(streams) == 0 {
@@ -229,7 +229,7 @@ func recognize(ct *contract.Contract, t *contract.Topology, streams []string) (s
 			name, ends := strings.CutSuffix(rest, after)
 			if varies && begins && ends {
 				names[name] = true
-			} else if stream == d.Name { // as in a policy, whose space has its name
+			} else if stream == d.Name { // a fixed name, as in a policy, whose space is named after the policy
 				names[ct.Name] = true
 			}
 		}
@@ -242,30 +242,23 @@ func recognize(ct *contract.Contract, t *contract.Topology, streams []string) (s
 	return spaces
 }
 
-// sealed reports whether the contract has a sealed profile. Only one process at a time may have such a credential, and that relies on the
-// doctor's proof that there is a single server.
-func sealed(ct *contract.Contract) bool {
-	for _, p := range ct.Profiles {
-		if p.Trust == contract.TrustSealed {
-			return true
-		}
-	}
-	return false
+// hasSealedProfile reports whether the contract has a sealed profile. Only one process at a time may have a credential of such a profile. That
+// guarantee relies on the doctor's proof that there is a single server.
+func hasSealedProfile(ct *contract.Contract) bool {
+	return slices.ContainsFunc(sorted.Values(ct.Profiles), func(p *contract.Profile) bool { return p.Trust == contract.TrustSealed })
 }
 
 // directory opens the space directory. It returns nil if there is none, or if the credential shows that it belongs to another broker.
 func (r Request) directory() (*keydir.Dir, error) {
 	d, err := keydir.Open(r.Dir)
-	if errors.Is(err, keydir.ErrNotMade) {
+	switch {
+	case errors.Is(err, keydir.ErrNotMade):
 		return nil, nil
-	}
-	if err != nil {
+	case err != nil:
 		return nil, err
-	}
-	if r.Ours {
+	case r.Ours:
 		return d, nil
-	}
-	if r.Creds == "" {
+	case r.Creds == "":
 		return nil, nil
 	}
 	f, err := record.ReadCredsFile(r.Creds, show.Path(r.Creds))
@@ -290,41 +283,36 @@ func (c *Case) addDirectory(env *space.Env, d *keydir.Dir) error {
 	if !slices.Contains(names, name) {
 		name = ""
 	}
-	accounts, expected, err := accountsOf(d, ct, t, name)
+	if c.options.Accounts, e.Accounts, err = accountsOf(d, ct, t, name); err != nil {
+		return err
+	}
+	if name == "" {
+		return nil
+	}
+	info, err := d.Space(name)
 	if err != nil {
 		return err
 	}
-	e.Accounts = expected
-	if name != "" {
-		info, err := d.Space(name)
-		if err != nil {
-			return err
-		}
-		c.space = &Space{env: env, dir: d, contract: record.Limited(ct, info), topology: t, name: name, replicas: info.Replicas}
-		if err := c.space.addSpace(&c.options, e); err != nil {
-			return err
-		}
-		scratch, err := c.space.scratch()
-		if err != nil {
-			return err
-		}
-		if scratch != nil {
-			e.Scratch = scratch.Stream
-		}
-		addStreamNeeds(e)
-		if err := c.addClients(d, info); err != nil {
-			return err
-		}
-		if err := addOutdated(e, d, name, env.Now()); err != nil {
-			return err
-		}
+	c.space = &Space{env: env, dir: d, contract: record.Limited(ct, info), topology: t, name: name, replicas: info.Replicas}
+	if err := c.space.addSpace(&c.options, e); err != nil {
+		return err
 	}
-	c.options.Accounts = accounts
-	return nil
+	scratch, err := c.space.scratch()
+	if err != nil {
+		return err
+	}
+	if scratch != nil {
+		e.Scratch = scratch.Stream
+	}
+	addStreamNeeds(e)
+	if err := c.addClients(d, info); err != nil {
+		return err
+	}
+	return addOverprivileged(e, d, name, env.Now())
 }
 
-// addOutdated adds the credentials that have outlived a narrowing, if the space stores its contract.
-func addOutdated(e *doctor.Expect, d *keydir.Dir, name string, now time.Time) error {
+// addOverprivileged adds the credentials that have more permissions than the contract now gives, if the space stores its contract.
+func addOverprivileged(e *doctor.Expect, d *keydir.Dir, name string, now time.Time) error {
 	if stored, err := keydir.ContractsOf(d.Path(), name); err != nil || stored.Current == "" {
 		return err
 	}
@@ -347,8 +335,7 @@ func (c *Case) addAccountNeeds(accounts []*keydir.Account) {
 	}
 }
 
-// calloutTime is the least auth_timeout that an auth callout needs: the server waits only that long for its answer
-// (docs/broker-facts.md#auth-callout).
+// calloutTime is the least auth_timeout for an auth callout: the server waits only that long for an answer (docs/broker-facts.md#auth-callout).
 const calloutTime = 2 * time.Second
 
 // addStreamNeeds sums up what the declared streams and durables ask of every server.
@@ -371,5 +358,5 @@ func addStreamNeeds(e *doctor.Expect) {
 	}
 }
 
-// largeJWT is the size from which an account's JWT sets a floor for max_payload. The floor leaves as much room for revocations.
+// largeJWT is the size from which an account's JWT sets a minimum for max_payload: the JWT's size, plus largeJWT for revocations.
 const largeJWT = 16 << 10

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Conditions returns the conditions of the directory. evidence has what the servers have shown.
+// Conditions returns the conditions of the directory. evidence holds the facts that came from the servers.
 func (c *Case) Conditions(evidence condition.Facts) condition.Set {
 	if c.dir == nil {
 		return nil
@@ -27,20 +27,21 @@ func (c *Case) Conditions(evidence condition.Facts) condition.Set {
 	return condition.All(f)
 }
 
-// addConditions lists the conditions in a report. Only if the servers have other JWTs than the directory, it asks them whether another copy
-// of the directory has made those.
+// addConditions adds the directory's conditions to a report. If the servers' JWTs differ from the directory's, it also checks whether another copy
+// of the directory has written them.
 func (r *Rounds) addConditions(ctx context.Context, report *doctor.Report) {
 	var evidence condition.Facts
 	if r.space != nil && r.space.dir != nil {
-		const accountJWT = "D021"
-		compared := slice.Filter(report.Checks, func(c doctor.Result) bool { return c.ID == accountJWT })
+		const accountJWTCheck = "D021"
+		compared := slice.Filter(report.Checks, func(c doctor.Result) bool { return c.ID == accountJWTCheck })
 		differs := slices.ContainsFunc(compared, func(c doctor.Result) bool { return c.Status != doctor.Pass })
 		evidence.InSync = len(compared) > 0 && !differs
 		evidence.Compared = evidence.InSync
 		if differs && r.Conn.IsConnected() {
 			evidence.Superseded = r.superseded(ctx)
 		}
-		if own := r.dir.Announced(ctx); own != nil && own.ServerID == r.Conn.ConnectedServerId() && r.Conn.ConnectedClusterName() == "" {
+		ownBroker := r.dir.Announced(ctx)
+		if ownBroker != nil && ownBroker.ServerID == r.Conn.ConnectedServerId() && r.Conn.ConnectedClusterName() == "" {
 			evidence.Reaches = condition.OwnBroker
 		}
 	}
@@ -49,12 +50,12 @@ func (r *Rounds) addConditions(ctx context.Context, report *doctor.Report) {
 	}
 }
 
-// superseded returns nil also if the accounts cannot be read, which the checks report.
+// superseded fails, and flags the directory, if another copy has changed an account. It ignores read errors, which the checks report.
 func (r *Rounds) superseded(ctx context.Context) (err error) {
-	own, _ := (&accounts.Writer{Dir: r.dir, Space: r.space.name}).InOrder()
-	onServers, _ := accounts.ReadAll(ctx, r.Conn, r.Env.Now, slice.Map(own, func(a *keydir.Account) string { return a.Public }))
-	for _, a := range own {
-		err = cmp.Or(err, r.dir.CheckCurrent(a, onServers[a.Public]))
+	stored, _ := (&accounts.Writer{Dir: r.dir, Space: r.space.name}).InOrder()
+	serverJWTs, _ := accounts.ReadAll(ctx, r.Conn, r.Env.Now, slice.Map(stored, func(a *keydir.Account) string { return a.Public }))
+	for _, a := range stored {
+		err = cmp.Or(err, r.dir.CheckCurrent(a, serverJWTs[a.Public]))
 	}
 	if err != nil {
 		keydir.SupersededFlag.Set(r.dir, r.space.name, true)

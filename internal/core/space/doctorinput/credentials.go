@@ -13,15 +13,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// credentials reads the credential files in dir, and the file more if it is named. d is nil without a space directory; the valid signing
-// keys are then unknown.
-func credentials(dir string, d *keydir.Dir, accounts []*keydir.Account, more string) ([]doctor.Credential, error) {
+// credentials reads the credential files in dir, and extraFile unless it is "". Without a space directory, d is nil and no signing key is checked.
+func credentials(dir string, d *keydir.Dir, accounts []*keydir.Account, extraFile string) (out []doctor.Credential, err error) {
 	files, err := record.CredsFiles(dir)
 	if err != nil {
 		return nil, err
 	}
-	if more != "" {
-		f, err := record.ReadCredsFile(more, show.Path(more))
+	if extraFile != "" {
+		f, err := record.ReadCredsFile(extraFile, show.Path(extraFile))
 		if err != nil {
 			return nil, err
 		}
@@ -31,7 +30,6 @@ func credentials(dir string, d *keydir.Dir, accounts []*keydir.Account, more str
 	if err != nil {
 		return nil, err
 	}
-	var out []doctor.Credential
 	for _, f := range files {
 		c := doctor.Credential{File: f.Name}
 		if f.Parsed == nil {
@@ -49,8 +47,7 @@ func credentials(dir string, d *keydir.Dir, accounts []*keydir.Account, more str
 // signers holds the claims of a directory's accounts by public key. It is nil without a directory.
 type signers map[string]*jwt.AccountClaims
 
-// isSentinel reports whether a user is a callout's sentinel, which permits nothing. It is exempt from the checks because it must not
-// expire.
+// isSentinel reports whether a user is a callout's sentinel, which permits nothing. The checks skip it, because it must never expire.
 func (s signers) isSentinel(user *jwt.UserClaims) bool {
 	account := s[user.IssuerAccount]
 	return account != nil && account.HasExternalAuthorization() && account.SigningKeys.Contains(user.Issuer) &&
@@ -77,19 +74,19 @@ func signersOf(d *keydir.Dir, accounts []*keydir.Account) (signers, error) {
 	return out, nil
 }
 
-func (s signers) judge(c *doctor.Credential, u *jwt.UserClaims) {
-	c.Issuer, c.IssuedAt, c.Expires = u.Issuer, u.IssuedAt, u.Expires
+func (s signers) judge(c *doctor.Credential, user *jwt.UserClaims) {
+	c.Issuer, c.IssuedAt, c.Expires = user.Issuer, user.IssuedAt, user.Expires
 	if c.Unknown = s == nil; c.Unknown {
 		return
 	}
-	account := cmp.Or(u.IssuerAccount, u.Issuer)
+	account := cmp.Or(user.IssuerAccount, user.Issuer)
 	claims := s[account]
 	switch {
 	case claims == nil:
 		c.Foreign = "it belongs to account " + account + ", which is not in this directory"
-	case u.Issuer != account && !slices.Contains(claims.SigningKeys.Keys(), u.Issuer):
-		c.Foreign = "key " + u.Issuer + " is not a signing key of account " + claims.Name
+	case user.Issuer != account && !slices.Contains(claims.SigningKeys.Keys(), user.Issuer):
+		c.Foreign = "key " + user.Issuer + " is not a signing key of account " + claims.Name
 	default:
-		c.Revoked = claims.IsClaimRevoked(u)
+		c.Revoked = claims.IsClaimRevoked(user)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// principals reports the minted principals that lack a durable. One that has none of its own gets advice: it may be waiting to be
-// provisioned, or have been removed. A plane answers for its principals itself.
+// principals reports the minted principals that lack a durable. A principal that lacks all its own durables gets only advice: it may not be
+// provisioned yet, or may have been removed. In a space with a plane, the plane's check covers the principals.
 func (r *Rounds) principals(seen Seen) (states []doctor.Service) {
 	if r.hasPlane || r.expect.Shape == nil {
 		return nil
@@ -25,13 +25,13 @@ func (r *Rounds) principals(seen Seen) (states []doctor.Service) {
 	command := func(p minted.Principal) string {
 		return "cotalctl provision " + record.Principal + p.Flags + r.expect.Remedies.Reach
 	}
-	var bare []minted.Principal
+	var unprovisioned []minted.Principal
 	for _, p := range all {
 		missing := slices.DeleteFunc(slices.Concat(p.Own, p.Shared), seen.Consumer)
 		switch {
 		case len(missing) == 0:
 		case !slices.ContainsFunc(p.Own, seen.Consumer):
-			bare = append(bare, p)
+			unprovisioned = append(unprovisioned, p)
 		default:
 			states = append(states, doctor.Service{Name: p.Name, Status: doctor.Fail,
 				Got: "it gets no stored messages without its durable " + strings.Join(missing, " and "),
@@ -39,12 +39,12 @@ func (r *Rounds) principals(seen Seen) (states []doctor.Service) {
 					"its newest credential: " + command(p)})
 		}
 	}
-	if len(bare) > 0 {
+	if len(unprovisioned) > 0 {
 		const mostNames = 3
-		names := slice.Map(bare, func(p minted.Principal) string { return p.Name })
+		names := slice.Map(unprovisioned, func(p minted.Principal) string { return p.Name })
 		states = append(states, doctor.Service{Name: "principals", Status: doctor.Pass,
 			Got:  "with a valid credential but no durables, so they get no stored messages: " + textfmt.Some(names, mostNames),
-			Hint: "revoke those that were removed; to provision the first, run " + command(bare[0])})
+			Hint: "revoke those that were removed; to provision the first, run " + command(unprovisioned[0])})
 	}
 	return states
 }

@@ -19,27 +19,28 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// addIssuers judges the instances in the callout's account, which may be "". Those that lag go to D046, and all else to D070.
-func (r *Rounds) addIssuers(ctx context.Context, s *doctor.Snapshot, account string, of *Applied, e *doctor.Expect) {
+// addIssuers checks the running instances of the callout; account is the callout's account, or "" for none. Instances that issue other permissions
+// than expected are reported under check D046, and all other findings under D070.
+func (r *Rounds) addIssuers(ctx context.Context, snapshot *doctor.Snapshot, account string, applied *Applied, e *doctor.Expect) {
 	if account == "" {
 		return
 	}
-	if ofConfiguration := !nkeys.IsValidPublicAccountKey(account); ofConfiguration && len(s.Varz.Answers) > 1 {
+	if inServerConfig := !nkeys.IsValidPublicAccountKey(account); inServerConfig && len(snapshot.Varz.Answers) > 1 {
 		e.Unasked = append(e.Unasked, "whether every server's configuration has auth_callout (cotalctl callout provision tries each one in --server)")
 	}
-	result, err := r.inspectIssuers(ctx, s, account, *of)
+	result, err := r.inspectIssuers(ctx, snapshot, account, *applied)
 	if err != nil {
-		e.Services = append(e.Services, unasked("callout", err))
+		e.Services = append(e.Services, skippedService("callout", err))
 		return
 	}
-	result.Findings = slice.AppendNew(result.Findings, slice.Filter(r.beyond, func(f issuer.Finding) bool {
+	result.Findings = slice.AppendNew(result.Findings, slice.Filter(r.issuerFindings, func(f issuer.Finding) bool {
 		return !slices.ContainsFunc(result.Findings, func(own issuer.Finding) bool { return own.Text == f.Text })
 	})...)
 	if len(result.Of(issuer.Down)) == 0 {
 		e.Services = append(e.Services, doctor.Service{Name: "callout", Status: doctor.Pass, Got: textfmt.Count(result.Takers, "instance")})
 	}
-	enforced := cmp.Or(of.Enforcement, &doctor.Enforcement{Policy: r.Request.Contract.Name})
-	enforced.Differences = slices.DeleteFunc(enforced.Differences, func(d doctor.Difference) bool { // a plan has found them too
+	enforced := cmp.Or(applied.Enforcement, &doctor.Enforcement{Policy: r.Request.Contract.Name})
+	enforced.Differences = slices.DeleteFunc(enforced.Differences, func(d doctor.Difference) bool { // drop duplicates from the plan
 		return slices.ContainsFunc(result.Findings, func(f issuer.Finding) bool { return strings.HasSuffix(d.Text, f.Text) })
 	})
 	for _, f := range result.Findings {
@@ -50,23 +51,23 @@ func (r *Rounds) addIssuers(ctx context.Context, s *doctor.Snapshot, account str
 			}
 			enforced.Differences = append(enforced.Differences, doctor.Difference{Object: f.Object, Text: f.Text})
 			enforced.Optional = false
-			of.Enforcement = enforced
+			applied.Enforcement = enforced
 		case issuer.Down:
 			e.Services = append(e.Services, doctor.Service{Name: f.Object, Status: doctor.Fail, Got: f.Text, Hint: f.Hint})
 		case issuer.Advice:
 			e.Services = append(e.Services, doctor.Service{Name: f.Object, Status: doctor.Pass, Got: f.Text, Hint: f.Hint})
 		case issuer.Unchecked:
 			e.Unasked = append(e.Unasked, f.Text+" ("+f.Hint+")")
-			if f.Silent && of.Enforcement == nil && r.Request.Contract.Policy {
+			if f.Silent && applied.Enforcement == nil && r.Request.Contract.Policy {
 				enforced.Unknown = f.Text
 				enforced.Hint = f.Hint
-				of.Enforcement = enforced
+				applied.Enforcement = enforced
 			}
 		}
 	}
 }
 
-func (r *Rounds) inspectIssuers(ctx context.Context, s *doctor.Snapshot, account string, of Applied) (_ issuer.Result, err error) {
+func (r *Rounds) inspectIssuers(ctx context.Context, snapshot *doctor.Snapshot, account string, applied Applied) (_ issuer.Result, err error) {
 	policy := r.Request.Contract
 	want := issuer.Expected{Version: issuer.Version{Contract: policy}, Space: policy.Name, Now: r.Env.Now()}
 	if account == r.ownCallout() {
@@ -74,8 +75,8 @@ func (r *Rounds) inspectIssuers(ctx context.Context, s *doctor.Snapshot, account
 			return issuer.Result{}, err
 		}
 	} else {
-		want = want.From(target.State{Home: of.Home, Policy: policy.Name})
-		want.Accounts = sorted.Set(slice.Map(of.Plan.Accounts, func(a apply.Served) string { return a.Key }))
+		want = want.From(target.State{Home: applied.Home, Policy: policy.Name})
+		want.Accounts = sorted.Set(slice.Map(applied.Plan.Accounts, func(a apply.Served) string { return a.Key }))
 	}
 	want.Callout = account
 	want.Reach = r.Request.Remedies.Reach
@@ -83,6 +84,7 @@ func (r *Rounds) inspectIssuers(ctx context.Context, s *doctor.Snapshot, account
 		want.Reach = r.expect.Remedies.Reach
 	}
 	return want.Inspect(ctx, func(ctx context.Context, account string, subscriptions bool) ([]census.Connection, error) {
-		return r.audience(s).Connections(ctx, census.AllConnections, map[string]any{"acc": account, "auth": true, "subscriptions_detail": subscriptions})
+		filter := map[string]any{"acc": account, "auth": true, "subscriptions_detail": subscriptions}
+		return r.audience(snapshot).Connections(ctx, census.AllConnections, filter)
 	}, 0, nil)
 }

@@ -21,19 +21,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/natserr"
 )
 
-// Login is the way into the system account of a directory's servers.
+// Login says how the doctor logs in to the system account of a directory's servers.
 type Login struct {
 	Env       *space.Env
 	Dir       string
 	Servers   connect.Servers
-	Creds     string // "" is the login in the URL, or else the directory's credential
-	Anonymous bool   // log in with nothing
+	Creds     string // path of a credential; "" means the login in the URL, or else the directory's credential
+	Anonymous bool   // connect without a login
 }
 
-// OfDirectory reports whether it uses the directory's credential.
+// OfDirectory reports whether the login uses the directory's credential.
 func (l Login) OfDirectory() bool { return l.Creds == "" && !l.Servers.HasLogin() && !l.Anonymous }
 
-// Renew renews the directory's system credentials, if they are used and due. It leaves errors to the connect. ct may be nil.
+// Renew renews the directory's system credentials, if the login uses them and they are due. [Login.Dial] reports any errors. ct may be nil.
 func (l Login) Renew(ct *contract.Contract) {
 	if !l.OfDirectory() {
 		return
@@ -67,7 +67,7 @@ func (l Login) Credential(ct *contract.Contract) (string, error) {
 	return space.SystemCreds(d, ct, contract.RoleDoctor)
 }
 
-// Running returns the servers. If they have no URL, they get that of the broker that runs on the directory now.
+// Running returns l.Servers. If that has no URL, Running fills in the URL of the broker that now runs on the directory.
 func (l Login) Running(ctx context.Context) (connect.Servers, error) {
 	servers := l.Servers
 	if servers.URLs != "" {
@@ -83,8 +83,8 @@ func (l Login) Running(ctx context.Context) (connect.Servers, error) {
 	}
 	if running == nil {
 		hint := "start it with cotalctl broker run, or name one with --server URL"
-		if elsewhere := condition.Find(condition.NoServer, condition.Facts{Dir: d, Reaches: condition.Nothing}); len(elsewhere) > 0 {
-			hint = cmp.Or(elsewhere[0].Remedy, hint)
+		if found := condition.Find(condition.NoServer, condition.Facts{Dir: d, Reaches: condition.Nothing}); len(found) > 0 {
+			hint = cmp.Or(found[0].Remedy, hint)
 		}
 		return servers, exit.Failed(fmt.Errorf("%w on %s", ErrNoBroker, show.Path(l.Dir)), hint)
 	}
@@ -92,7 +92,7 @@ func (l Login) Running(ctx context.Context) (connect.Servers, error) {
 	return servers, nil
 }
 
-// options are those of a connection that may serve many rounds of --watch.
+// options returns the options for a connection that may last for many rounds of --watch.
 func options(servers connect.Servers, login ...nats.Option) []nats.Option {
 	own := []nats.Option{nats.Name(ClientName), nats.DontRandomize(), connect.Quiet(), lasting.UntilRefused}
 	return lasting.Options(servers.Within(slices.Concat(login, own)...)...)
@@ -114,7 +114,7 @@ func (l Login) Dial(ctx context.Context, ct *contract.Contract) (*nats.Conn, err
 	if err != nil {
 		return nil, err
 	}
-	user, line, err := connect.Unexpired(creds, l.Env.Now())
+	user, connectBytes, err := connect.Unexpired(creds, l.Env.Now())
 	if errors.Is(err, connect.ErrExpired) {
 		return nil, space.ExpiredSystem(err, l.Dir)
 	} else if err != nil {
@@ -128,8 +128,10 @@ func (l Login) Dial(ctx context.Context, ct *contract.Contract) (*nats.Conn, err
 	if err == nil {
 		return nc, nil
 	}
-	err = connect.NotConnected("server "+connect.Redacted(servers.URLs), err, line+len(ClientName), cmp.Or(ct, &contract.Contract{}).Broker.Margin)
-	if d, _ := record.OpenIfMade(l.Dir); l.OfDirectory() {
+	margin := cmp.Or(ct, &contract.Contract{}).Broker.Margin
+	err = connect.NotConnected("server "+connect.Redacted(servers.URLs), err, connectBytes+len(ClientName), margin)
+	if l.OfDirectory() {
+		d, _ := record.OpenIfMade(l.Dir)
 		err = space.LostKey(d, servers.URLs, err)
 	}
 	return nil, err

@@ -1,6 +1,8 @@
 package doctorinput
 
 import (
+	"cmp"
+
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -16,21 +18,20 @@ import (
 // reads the contracts, and not the account JWTs, which another program may have changed.
 func (c *Case) declareLogins(d *keydir.Dir, accounts []*keydir.Account) {
 	for _, acc := range accounts {
-		if l := acc.Claims.Limits; l.DisallowBearer && l.LeafNodeConn == 0 {
+		if limits := acc.Claims.Limits; limits.DisallowBearer && limits.LeafNodeConn == 0 {
 			continue // the usual case, which needs no contract
 		}
-		l := c.loginsOf(d, acc)
-		if l.MQTT {
+		logins := c.loginsOf(d, acc)
+		if logins.MQTT {
 			c.expect.MQTT, c.expect.MQTTDeclared = true, append(c.expect.MQTTDeclared, acc.Public)
 		}
-		if l.Leaf {
+		if logins.Leaf {
 			c.expect.LeafDeclared = append(c.expect.LeafDeclared, acc.Public)
 		}
 	}
 }
 
-// loginsOf returns the connection types that the contract of an account's space declares. If the contract cannot be loaded it returns none,
-// so the checks fail.
+// loginsOf returns the connection types that the contract of an account's space declares, or none if that does not load, so that the checks fail.
 func (c *Case) loginsOf(d *keydir.Dir, acc *keydir.Account) space.Logins {
 	ct, t := c.req.Contract, c.req.Topology
 	if acc.Space != c.req.Space {
@@ -45,10 +46,7 @@ func (c *Case) loginsOf(d *keydir.Dir, acc *keydir.Account) space.Logins {
 	if acc.Account == keydir.CalloutAccount && acc.Claims.HasExternalAuthorization() { // logins to any account pass through it
 		return space.LoginsOf(ct, t, "")
 	}
-	if acc.Account == "" {
-		return space.LoginsOf(ct, t, t.Accounts[0])
-	}
-	return space.LoginsOf(ct, t, acc.Account)
+	return space.LoginsOf(ct, t, cmp.Or(acc.Account, t.Accounts[0])) // the first account has the id ""
 }
 
 // profilesOf returns the kinds of client that a contract or policy is written for.
@@ -67,26 +65,26 @@ func profilesOf(c *contract.Contract, t *contract.Topology) (profiles []doctor.P
 	return profiles
 }
 
-// addClients adds who logs in to the directory's space, and the commands that repair it.
+// addClients adds the space's listed users and leftover consumers to the expectations, and the commands that repair the space.
 func (c *Case) addClients(d *keydir.Dir, info keydir.SpaceInfo) error {
 	name := c.req.Space
-	roster, err := d.Roster(name)
+	listed, err := d.Roster(name)
 	if err != nil {
 		return err
 	}
-	c.expect.Users = listedUsers(jwtplan.Listed(roster, c.req.Contract))
+	c.expect.Users = listedUsers(jwtplan.Listed(listed, c.req.Contract))
 	c.expect.Leftovers, _ = target.State{Home: record.Home(d.Path()), Policy: name}.LeftConsumers() // apply reports the error
 	c.hasPlane = info.Plane
-	r := &c.expect.Remedies
-	r.Mints = true
-	r.Provision = ProvisionCommand(c.req.Contract, name) + r.Reach
-	if names, _ := d.Spaces(); len(names) > 1 { // they have just been read
-		r.Reach = " --space " + name + r.Reach
+	remedies := &c.expect.Remedies
+	remedies.Mints = true
+	remedies.Provision = ProvisionCommand(c.req.Contract, name) + remedies.Reach
+	if names, _ := d.Spaces(); len(names) > 1 { // addDirectory has just read them without error
+		remedies.Reach = " --space " + name + remedies.Reach
 	}
 	return nil
 }
 
-// ProvisionCommand returns the command that brings servers to what a directory has for a space.
+// ProvisionCommand returns the command that brings the servers up to date with a space of the directory.
 func ProvisionCommand(c *contract.Contract, name string) string {
 	if c.Policy {
 		return "cotalctl apply " + name + " --stored"

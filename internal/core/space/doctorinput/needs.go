@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// lostGrants reports the required grants that the provisioned copy of a built-in contract lacks. A process connects without them, and
-// fails only when it has such work to do.
+// lostGrants reports the required grants that the provisioned copy of a built-in contract lacks. A process can connect without these grants, and
+// fails only when it first needs one.
 func (r *Rounds) lostGrants() (states []doctor.Service) {
 	if r.space == nil || r.space.contract.Policy {
 		return nil
@@ -22,14 +22,15 @@ func (r *Rounds) lostGrants() (states []doctor.Service) {
 	if c == nil {
 		return nil
 	}
-	for _, g := range needs.Groups(needs.Of(c, r.space.name), needs.Harms) {
-		state := doctor.Service{Name: "profile " + g[0].Profile, Status: doctor.Pass, Got: g.String(),
+	for _, group := range needs.Groups(needs.Of(c, r.space.name), needs.Harms) {
+		state := doctor.Service{Name: "profile " + group[0].Profile, Status: doctor.Pass, Got: group.String(),
 			Hint: "cotalctl audit --contract DIR shows what to restore or withdraw; then provision the space again"}
-		unmet := slices.ContainsFunc(g, needs.Unmet)
-		switch running := slices.ContainsFunc(g[0].Processes, r.runs); {
+		unmet := slices.ContainsFunc(group, needs.Unmet)
+		running := slices.ContainsFunc(group[0].Processes, r.runs)
+		switch {
 		case running && unmet:
 			state.Status = doctor.Fail
-		case !running && (!unmet || c.Release == ""): // an earlier release had no way to say that it is intended
+		case !running && (!unmet || c.Release == ""): // a contract of an earlier release could not mark a missing grant as intended
 			continue
 		}
 		states = append(states, state)

@@ -27,25 +27,25 @@ const activeTTL = time.Minute
 
 // active sets up the probes of --active. The connect probe uses the contract's largest fixture, signed with the space's keys. The schedule
 // probe uses the contract's profile for that role. With --active-creds, both use that credential instead.
-func (c *Case) active() (*doctor.Active, error) {
+func (c *Case) active() (_ *doctor.Active, err error) {
 	s := c.space
 	out := &doctor.Active{Timeout: max(c.req.Timeout, doctor.DefaultActiveTimeout)}
 	var given []nats.Option // the options for --active-creds
-	line := 0
-	var err error
+	connectBytes := 0
 	if c.req.ActiveCreds != "" {
-		if given, line, err = connect.File(c.req.ActiveCreds); err != nil {
+		if given, connectBytes, err = connect.File(c.req.ActiveCreds); err != nil {
 			return nil, err
 		}
 	}
 	user := given
 	if user == nil {
-		if user, line, err = s.largest(); err != nil {
+		if user, connectBytes, err = s.largest(); err != nil {
 			return nil, fmt.Errorf("the largest fixture: %w", err)
 		}
 	}
 	if user != nil {
-		out.Line, out.Connect = line+len(ClientName), s.connectTo(user)
+		out.Line = connectBytes + len(ClientName)
+		out.Connect = s.connectTo(user)
 	}
 	scratch, err := s.scratch()
 	if err != nil || scratch == nil {
@@ -60,12 +60,12 @@ func (c *Case) active() (*doctor.Active, error) {
 	return out, nil
 }
 
-// urlOf returns the URL that the doctor was given for an address, which has its scheme and path. Any other address is a client port.
+// urlOf returns the URL, with scheme and path, that the doctor was given for an address. It takes any other address as a plain client port.
 func (s *Space) urlOf(address string) string {
-	if address == s.beside.ConnectedAddr() {
+	if address == s.doctorConn.ConnectedAddr() {
 		return s.url
 	}
-	for _, url := range slices.Concat(s.beside.Opts.Servers, s.stated) {
+	for _, url := range slices.Concat(s.doctorConn.Opts.Servers, s.addresses) {
 		if strings.Contains(url, "://") && greeting.Address(url) == address {
 			return connect.Redacted(url)
 		}
@@ -85,8 +85,7 @@ func (s *Space) connectTo(user []nats.Option) func(context.Context, string) (str
 	}
 }
 
-// largest mints the fixture with the longest CONNECT line for this space, and returns it with the line's size. It returns nil if no fixture
-// can connect in this topology.
+// largest mints the fixture with the longest CONNECT line, and also returns that line's size. It returns nil if no fixture fits this topology.
 func (s *Space) largest() ([]nats.Option, int, error) {
 	if s.contract.Fixtures == nil {
 		return nil, 0, nil
@@ -95,29 +94,29 @@ func (s *Space) largest() ([]nats.Option, int, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	var best *mint.Credential
-	for _, o := range orders {
-		if o.Refused || o.Sealed() || o.Topology != s.topology.Name || !slices.Contains(s.topology.Accounts, o.Account) {
+	var longest *mint.Credential
+	for _, order := range orders {
+		if order.Refused || order.Sealed() || order.Topology != s.topology.Name || !slices.Contains(s.topology.Accounts, order.Account) {
 			continue
 		}
-		cred, err := s.mintFixture(o)
+		cred, err := s.mintFixture(order)
 		if err != nil {
 			return nil, 0, err
 		}
-		if best == nil || len(cred.JWT) > len(best.JWT) {
-			best = cred
+		if longest == nil || len(cred.JWT) > len(longest.JWT) {
+			longest = cred
 		}
 	}
-	if best == nil {
+	if longest == nil {
 		return nil, 0, nil
 	}
-	user, err := connect.User(best)
-	return user, best.ConnectBytes(""), err
+	user, err := connect.User(longest)
+	return user, longest.ConnectBytes(""), err
 }
 
 // mintFixture signs a fixture's permissions with this space's keys. The permissions name the subjects of a fictitious space.
-func (s *Space) mintFixture(o *fixtures.Order) (*mint.Credential, error) {
-	kp, acc, err := s.dir.SigningKey(s.name, keydir.AccountID(s.topology.Accounts, o.Account))
+func (s *Space) mintFixture(order *fixtures.Order) (*mint.Credential, error) {
+	kp, acc, err := s.dir.SigningKey(s.name, keydir.AccountID(s.topology.Accounts, order.Account))
 	if err != nil {
 		return nil, err
 	}
@@ -126,16 +125,16 @@ func (s *Space) mintFixture(o *fixtures.Order) (*mint.Credential, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := o.Request
-	r.UserSeed = make([]byte, 32)
-	if _, err := io.ReadFull(s.env.Rand, r.UserSeed); err != nil {
+	req := order.Request
+	req.UserSeed = make([]byte, 32)
+	if _, err := io.ReadFull(s.env.Rand, req.UserSeed); err != nil {
 		return nil, fmt.Errorf("user key: %w", err)
 	}
-	if r.Now, err = s.env.Minter().IssueTime(acc.Claims.Revocations[jwt.All]); err != nil {
+	if req.Now, err = s.env.Minter().IssueTime(acc.Claims.Revocations[jwt.All]); err != nil {
 		return nil, err
 	}
-	r.TTL, r.Gate = activeTTL, 0
-	return issuer.Mint(r)
+	req.TTL, req.Gate = activeTTL, 0
+	return issuer.Mint(req)
 }
 
 // scratch is the stream and subjects for the schedule probe, taken from the rows of its profile.
@@ -145,13 +144,14 @@ type scratch struct {
 	account string
 }
 
-// scratch returns nil if no space is named or the contract has no profile for the schedule probe.
+// scratch returns the schedule probe's stream and subjects, or nil if no space is named or the contract has no profile for the probe.
 func (s *Space) scratch() (*scratch, error) {
 	p := s.contract.Profiles[s.contract.Roles[contract.RoleSchedules]]
 	if p == nil || s.name == "" {
 		return nil, nil
 	}
-	scope, err := credential.NewScope(s.contract, s.topology, p, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}, UserKey: compile.PlaceholderKey})
+	input := compile.Input{Values: map[string]any{compile.SpaceParam: s.name}, UserKey: compile.PlaceholderKey}
+	scope, err := credential.NewScope(s.contract, s.topology, p, input)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// Rounds gathers facts repeatedly over one connection, and reconnects if it is lost.
+// Rounds runs the doctor once or repeatedly over one connection, and reconnects if the connection is lost.
 type Rounds struct {
 	Env      *space.Env
 	Request  Request
@@ -34,14 +34,14 @@ type Rounds struct {
 	Watch    bool                               // each round reads the directory again, and does not wait for servers that are joining or for elections
 
 	*Case            // judges what Gather returns
-	Conn  *nats.Conn // of the last round
+	Conn  *nats.Conn // the connection of the last round
 
-	jwts   []string         // the directory's JWTs that Case was made from
-	beyond []issuer.Finding // what othersBehind has found of the issuers of all brokers
-	began  time.Time        // start of the first round; zero after it
+	jwts           []string         // the directory's JWTs that Case was made from
+	issuerFindings []issuer.Finding // the problems that othersBehind has found in the callout instances of all brokers
+	began          time.Time        // start of the first round; zero after it
 }
 
-// OfSpace returns the rounds for a space of a directory, with the directory's own credential. name may be "" for its only space.
+// OfSpace returns the rounds for a space of a directory, with the directory's own credential. name may be "" for the only space.
 func OfSpace(env *space.Env, dir, name string, servers connect.Servers) (*Rounds, error) {
 	_, _, err := record.Open(dir, name)
 	if err != nil {
@@ -64,14 +64,14 @@ func OfSpace(env *space.Env, dir, name string, servers connect.Servers) (*Rounds
 	return &Rounds{Env: env, Request: r, Renew: func() { login.Renew(r.Contract) }, Dial: dial}, nil
 }
 
-// Open reads the directory. The first round's time starts after it, so that a large policy does not use up the time for the servers.
+// Open reads the directory. The first round's timeout starts afterwards, so that a large policy does not use up the time for the servers.
 func (r *Rounds) Open() error {
 	err := r.refresh()
 	r.began = r.Env.Now()
 	return err
 }
 
-// refresh renews what is due, and reads the directory again if its accounts have changed.
+// refresh renews the credential if it is due, and reads the directory again if its accounts have changed.
 func (r *Rounds) refresh() error {
 	r.Renew()
 	var jwts []string
@@ -101,25 +101,25 @@ func (r *Rounds) Gather(ctx context.Context) (snapshot *doctor.Snapshot, err err
 			return nil, err
 		}
 	}
-	o, err := r.Options(r.Conn)
+	opts, err := r.Options(r.Conn)
 	if err != nil {
 		return nil, err
 	}
-	o.Progress = r.Progress
+	opts.Progress = r.Progress
 	if !r.began.IsZero() { // in the first round, the timeout includes the time spent connecting
-		o.Timeout = max(o.Timeout/2, o.Timeout-r.Env.Now().Sub(r.began))
+		opts.Timeout = max(opts.Timeout/2, opts.Timeout-r.Env.Now().Sub(r.began))
 		r.began = time.Time{}
 	}
-	gather := func(o doctor.Options) (*doctor.Snapshot, error) {
+	gather := func(opts doctor.Options) (*doctor.Snapshot, error) {
 		if r.Gathered != nil {
 			defer r.Gathered()
 		}
-		return doctor.Gather(ctx, r.Conn, o)
+		return doctor.Gather(ctx, r.Conn, opts)
 	}
 	if r.Watch {
-		snapshot, err = gather(o)
+		snapshot, err = gather(opts)
 	} else {
-		snapshot, err = space.GatherSettled(ctx, r.Conn, o, gather, func(*doctor.Snapshot) bool { return false })
+		snapshot, err = space.GatherSettled(ctx, r.Conn, opts, gather, func(*doctor.Snapshot) bool { return false })
 	}
 	if err != nil {
 		return nil, connect.Explained("gather", err)
@@ -127,47 +127,48 @@ func (r *Rounds) Gather(ctx context.Context) (snapshot *doctor.Snapshot, err err
 	return snapshot, nil
 }
 
-// Round gathers the facts and judges them once. servers are those that Dial reaches. ofFile may be nil, or else compares a policy's file
-// with the servers that it is given. The snapshot is returned even if judging fails.
-func (r *Rounds) Round(ctx context.Context, servers connect.Servers, ofFile func(connect.Servers) Applied) (*doctor.Report, *doctor.Snapshot, error) {
+// Round gathers the facts and judges them once. servers describes the servers that Dial connects to. planPolicy, which may be nil, compares a policy
+// file with the servers. The snapshot is returned even if judging fails.
+func (r *Rounds) Round(ctx context.Context, servers connect.Servers, planPolicy func(connect.Servers) Applied,
+) (*doctor.Report, *doctor.Snapshot, error) {
 	snapshot, err := r.Gather(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	servers.URLs = connect.Redacted(cmp.Or(servers.URLs, r.Conn.ConnectedUrl()))
 	servers.Options = []nats.Option{connect.Like(r.Conn)}
-	if servers.Expected == 0 { // a plan may find fewer servers than the doctor, with its own login
+	if servers.Expected == 0 { // the plan uses its own login, and may find fewer servers than the doctor
 		servers.Expected = len(slice.Filter(snapshot.Varz.Answers, func(a doctor.Answer[doctor.Varz]) bool {
 			return a.Server.Cluster != "" && a.Server.Cluster == snapshot.Connected.Cluster
 		}))
 		servers.Recalled = true
 	}
-	var of Applied
-	if ofFile != nil {
-		of = ofFile(servers)
+	var applied Applied
+	if planPolicy != nil {
+		applied = planPolicy(servers)
 	}
 	callout := r.ownCallout()
-	if of.Plan != nil {
-		callout = cmp.Or(callout, of.Plan.Callout)
-		if snapshot, err = r.withAccounts(ctx, snapshot, of.Plan.Accounts); err != nil {
+	if applied.Plan != nil {
+		callout = cmp.Or(callout, applied.Plan.Callout)
+		if snapshot, err = r.withAccounts(ctx, snapshot, applied.Plan.Accounts); err != nil {
 			return nil, nil, err
 		}
 	}
-	e := r.expect
+	expect := r.expect
 	if r.hasPlane && r.Plane == nil {
-		e.Unasked = []string{"the services of the plane"}
+		expect.Unasked = []string{"the services of the plane"}
 	}
-	if of.Enforcement == nil {
-		of.Enforcement = r.othersBehind(servers, snapshot)
+	if applied.Enforcement == nil {
+		applied.Enforcement = r.othersBehind(servers, snapshot)
 	}
 	if len(snapshot.Varz.Answers) > 0 && r.Conn.IsConnected() {
-		e.Services = r.services(ctx, servers, snapshot, callout, of.Plan != nil && len(of.Plan.Accounts) > 0)
-		r.addIssuers(ctx, snapshot, callout, &of, &e)
+		expect.Services = r.services(ctx, servers, snapshot, callout, applied.Plan != nil && len(applied.Plan.Accounts) > 0)
+		r.addIssuers(ctx, snapshot, callout, &applied, &expect)
 	} else if callout != "" {
-		e.Unasked = append(e.Unasked, "whether the callout runs")
+		expect.Unasked = append(expect.Unasked, "whether the callout runs")
 	}
-	e.Remedies.NATS = " --server " + show.Word(connect.Redacted(r.Conn.ConnectedUrl())) + e.Remedies.NATS
-	report, err := r.judge(snapshot, of, e)
+	expect.Remedies.NATS = " --server " + show.Word(connect.Redacted(r.Conn.ConnectedUrl())) + expect.Remedies.NATS
+	report, err := r.judge(snapshot, applied, expect)
 	if err == nil {
 		r.addConditions(ctx, report)
 	}
@@ -182,20 +183,20 @@ func (r *Rounds) Close() {
 	}
 }
 
-// withAccounts returns a snapshot that has a policy's accounts. If no server had loaded one of them, it has them loaded and takes another.
+// withAccounts returns a snapshot that has a policy's accounts. If s lacks an account, it makes the servers load the account and gathers again.
 func (r *Rounds) withAccounts(ctx context.Context, s *doctor.Snapshot, accounts []apply.Served) (*doctor.Snapshot, error) {
 	missed := slice.Filter(accounts, func(a apply.Served) bool { return s.Health.Misses(a.Key) })
 	if len(missed) == 0 || len(s.Varz.Answers) == 0 {
 		return s, nil
 	}
 	for _, a := range missed {
-		_, _ = r.audience(s).Connections(ctx, census.AllConnections, map[string]any{"acc": a.Key}) // the report names one that is still missed
+		_, _ = r.audience(s).Connections(ctx, census.AllConnections, map[string]any{"acc": a.Key}) // the report names an account that is still missing
 	}
 	return r.Gather(ctx)
 }
 
-// leadsBeyond reports whether some server has a leaf node connection, or is configured to connect to a hub or another cluster.
-func leadsBeyond(s *doctor.Snapshot) bool {
+// linksToOtherBrokers reports whether some server has a leaf node connection, or is configured to connect to a hub or another cluster.
+func linksToOtherBrokers(s *doctor.Snapshot) bool {
 	hasLeaves := func(a doctor.Answer[doctor.Leafz]) bool { return a.Data != nil && len(a.Data.Leafs) > 0 }
 	dials := func(a doctor.Answer[doctor.Varz]) bool {
 		return a.Data != nil && len(a.Data.LeafAccounts)+len(a.Data.GatewayURLs) > 0
@@ -203,28 +204,27 @@ func leadsBeyond(s *doctor.Snapshot) bool {
 	return slices.ContainsFunc(s.Leafz.Answers, hasLeaves) || slices.ContainsFunc(s.Varz.Answers, dials)
 }
 
-// othersBehind returns how the directory's other brokers differ from it, or nil if they do not.
+// othersBehind returns how the directory's other brokers differ from the directory, or nil if they do not.
 func (r *Rounds) othersBehind(servers connect.Servers, s *doctor.Snapshot) *doctor.Enforcement {
 	if !r.InDirectory() || r.space == nil {
 		return nil
 	}
-	e := &doctor.Enforcement{Policy: r.Request.Contract.Name,
-		Hint: "bring them up to date: " + r.expect.Remedies.Provision}
-	behind, issuers, err := space.OthersBehind(r.Env, space.On(servers, r.Request.Dir, r.Request.Space), leadsBeyond(s))
-	r.beyond = issuers
+	result := &doctor.Enforcement{Policy: r.Request.Contract.Name, Hint: "bring them up to date: " + r.expect.Remedies.Provision}
+	behind, issuers, err := space.OthersBehind(r.Env, space.On(servers, r.Request.Dir, r.Request.Space), linksToOtherBrokers(s))
+	r.issuerFindings = issuers
 	for _, text := range behind {
-		e.Differences = append(e.Differences, doctor.Difference{Object: "another broker", Text: text})
+		result.Differences = append(result.Differences, doctor.Difference{Object: "another broker", Text: text})
 	}
 	switch {
-	case e.Differences != nil:
+	case result.Differences != nil:
 	case errors.Is(err, space.ErrPinned):
-		e.Differences = []doctor.Difference{{Object: "accounts", Text: err.Error()}}
-		e.Hint = exit.Advice(err)
+		result.Differences = []doctor.Difference{{Object: "accounts", Text: err.Error()}}
+		result.Hint = exit.Advice(err)
 	case err != nil:
-		e.Unknown = problem.Redact(err.Error())
-		e.Hint = exit.Advice(err)
+		result.Unknown = problem.Redact(err.Error())
+		result.Hint = exit.Advice(err)
 	default:
 		return nil
 	}
-	return e
+	return result
 }

@@ -26,16 +26,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// Seen answers questions about the examined accounts. Both functions also say yes if they cannot tell.
+// Seen answers questions about the examined accounts. Both functions also return true if the answer is unknown.
 type Seen struct {
 	Connected func(match func(name string) bool) bool // some connection has a name that match accepts
 	Consumer  func(name string) bool                  // some stream has that consumer
 }
 
-// PlaneCheck asks a space's authority plane and the processes around it. Its hints end their commands with flags.
-type PlaneCheck func(ctx context.Context, r *servicehandle.Resident, seen Seen, flags string) []doctor.Service
+// PlaneCheck checks a space's authority plane and its services. It appends flags to the commands in its hints.
+type PlaneCheck func(ctx context.Context, handle *servicehandle.Resident, seen Seen, flags string) []doctor.Service
 
-// seen reads a snapshot. It asks the servers once more before it says that a consumer is missing, which may be newer than the snapshot.
+// seen builds a [Seen] from a snapshot. Before it calls a consumer missing, it asks the servers again: the consumer may be newer than s.
 func (r *Rounds) seen(ctx context.Context, s *doctor.Snapshot) Seen {
 	first := sync.OnceValue(func() map[string]bool { return consumersIn(s) })
 	again := sync.OnceValue(func() map[string]bool {
@@ -50,7 +50,7 @@ func (r *Rounds) seen(ctx context.Context, s *doctor.Snapshot) Seen {
 	}}
 }
 
-// consumersIn returns the names of the consumers in a snapshot, or nil if a server has not listed its own.
+// consumersIn returns the names of the consumers in a snapshot, or nil if a server has not listed its consumers.
 func consumersIn(s *doctor.Snapshot) map[string]bool {
 	if !doctor.Judge(s, doctor.Floors{}, doctor.Expect{NoContract: true}).Complete {
 		return nil
@@ -74,7 +74,7 @@ func consumersIn(s *doctor.Snapshot) map[string]bool {
 	return names
 }
 
-// connectedIn reads the connections of a snapshot.
+// connectedIn returns the function for [Seen.Connected], which searches the connections of a snapshot.
 func connectedIn(s *doctor.Snapshot) func(func(string) bool) bool {
 	return func(match func(string) bool) bool {
 		for _, account := range s.Accounts {
@@ -94,11 +94,11 @@ func connectedIn(s *doctor.Snapshot) func(func(string) bool) bool {
 	}
 }
 
-// services asks the processes that clients depend on, apart from the callout in account, which may be "". ownAccounts says that a policy's
-// accounts are known, so that the callouts of others do not count.
-func (r *Rounds) services(ctx context.Context, servers connect.Servers, s *doctor.Snapshot, account string, ownAccounts bool) []doctor.Service {
+// services checks the processes that clients depend on, except the callout in account (see [Rounds.addIssuers]); account may be "". If accountsKnown
+// is set, the policy's accounts are known, and services skips the callouts of other accounts.
+func (r *Rounds) services(ctx context.Context, servers connect.Servers, s *doctor.Snapshot, account string, accountsKnown bool) []doctor.Service {
 	states := slices.Concat(r.plane(ctx, servers, s), r.principals(r.seen(ctx, s)), r.lostGrants())
-	if !ownAccounts {
+	if !accountsKnown {
 		states = append(states, r.otherCallouts(ctx, s, account)...)
 	}
 	if account == "" {
@@ -117,12 +117,12 @@ func (r *Rounds) plane(ctx context.Context, servers connect.Servers, s *doctor.S
 	defer cancel()
 	servers.Timeout = r.wait()
 	quiet := *r.Env
-	quiet.Notes = io.Discard // the doctor has given the directory's warnings
-	resident, err := servicehandle.Open(&quiet, space.On(servers, r.Request.Dir, r.Request.Space))
+	quiet.Notes = io.Discard // the doctor has already printed the directory's warnings
+	handle, err := servicehandle.Open(&quiet, space.On(servers, r.Request.Dir, r.Request.Space))
 	if err != nil {
 		return []doctor.Service{{Name: "plane", Status: doctor.Skip, Got: problem.Redact(err.Error()), Hint: exit.Advice(err)}}
 	}
-	return r.Plane(ctx, resident, seen, r.expect.Remedies.Reach)
+	return r.Plane(ctx, handle, seen, r.expect.Remedies.Reach)
 }
 
 func (r *Rounds) wait() time.Duration { return cmp.Or(r.Request.Timeout, doctor.DefaultTimeout) }
@@ -146,8 +146,8 @@ func (c *Case) ownCallout() string {
 	return ""
 }
 
-// sentinel checks the credential that clients send beside their token, if the callout's account has revocations. No record has its key, so
-// it reads the file. That of a plane is in the directory, where D045 checks it.
+// sentinel checks the credential that clients send beside their token, if the callout's account has revocations. It reads the sentinel's file,
+// because no record has its key. A plane's sentinel is in the directory, where D045 checks it.
 func (r *Rounds) sentinel(s *doctor.Snapshot, account string) []doctor.Service {
 	revoked := revocationsIn(s, account)
 	if len(revoked) == 0 || r.hasPlane {
@@ -166,7 +166,7 @@ func (r *Rounds) sentinel(s *doctor.Snapshot, account string) []doctor.Service {
 	return nil
 }
 
-// revocationsIn returns what any server has revoked in an account.
+// revocationsIn returns the union of an account's revocations on all servers.
 func revocationsIn(s *doctor.Snapshot, account string) jwt.RevocationList {
 	rounds := slices.Clone(cmp.Or(s.Health, &doctor.Health{}).Loaded)
 	for i := range s.Accounts {
@@ -186,12 +186,12 @@ func revocationsIn(s *doctor.Snapshot, account string) jwt.RevocationList {
 	return revoked
 }
 
-// otherCallouts checks that something listens in each loaded account whose JWT has a callout, except the given one.
-func (r *Rounds) otherCallouts(ctx context.Context, s *doctor.Snapshot, except string) (states []doctor.Service) {
+// otherCallouts checks that a service listens in each loaded account whose JWT has a callout, other than the account skip.
+func (r *Rounds) otherCallouts(ctx context.Context, s *doctor.Snapshot, skip string) (states []doctor.Service) {
 	names := map[string]string{}
 	for _, round := range cmp.Or(s.Health, &doctor.Health{}).Loaded {
 		for _, a := range round.Answers {
-			if a.Data != nil && a.Data.Claims != nil && a.Data.Claims.Settings["callout"] != "" && a.Data.Key != except {
+			if a.Data != nil && a.Data.Claims != nil && a.Data.Claims.Settings["callout"] != "" && a.Data.Key != skip {
 				names[a.Data.Key] = a.Data.Claims.Name
 			}
 		}
@@ -203,7 +203,7 @@ func (r *Rounds) otherCallouts(ctx context.Context, s *doctor.Snapshot, except s
 		switch {
 		case slices.ContainsFunc(listening, issuer.TakesLogins):
 		case err != nil:
-			state = unasked(state.Name, err)
+			state = skippedService(state.Name, err)
 		default:
 			state.Status, state.Got = doctor.Fail, "no service listens, so each login through it is refused"
 			state.Hint = "start the service that answers " + calloutsetup.Requests + " in that account"
@@ -213,6 +213,6 @@ func (r *Rounds) otherCallouts(ctx context.Context, s *doctor.Snapshot, except s
 	return states
 }
 
-func unasked(name string, err error) doctor.Service {
+func skippedService(name string, err error) doctor.Service {
 	return doctor.Service{Name: name, Status: doctor.Skip, Got: problem.Redact(err.Error()), Hint: "run again, with a login that may ask for CONNZ"}
 }

@@ -25,22 +25,21 @@ const inspectTTL = 5 * time.Minute
 
 // Space connects to a space for the doctor, with credentials that exist only in memory.
 type Space struct {
-	env      *space.Env
-	dir      *keydir.Dir
-	contract *contract.Contract
-	topology *contract.Topology
-	name     string
-	replicas int
-	beside   *nats.Conn // the doctor's connection; further connections copy its settings
-	stated   []string   // the addresses or URLs of --address
-	url      string     // URL of that connection
+	env        *space.Env
+	dir        *keydir.Dir
+	contract   *contract.Contract
+	topology   *contract.Topology
+	name       string
+	replicas   int
+	doctorConn *nats.Conn // the doctor's connection; further connections copy its settings
+	addresses  []string   // the addresses or URLs of --address
+	url        string     // URL of doctorConn
 
 	minting sync.Mutex // accounts are inspected concurrently
 }
 
 // addSpace adds the space's streams and inspectors to o, and the contract's declarations to e.
-func (s *Space) addSpace(o *doctor.Options, e *doctor.Expect) error {
-	var err error
+func (s *Space) addSpace(o *doctor.Options, e *doctor.Expect) (err error) {
 	if e.Shape, err = shapes.Declare(s.contract, s.topology, s.name, s.replicas); err != nil {
 		return fmt.Errorf("space %s: %w", s.name, err)
 	}
@@ -69,14 +68,14 @@ func (s *Space) addSpace(o *doctor.Options, e *doctor.Expect) error {
 // inspector returns a function that connects to an account with the profile that may read the metadata of its streams and consumers.
 func (s *Space) inspector(p *contract.Profile) func(context.Context, doctor.Account) (*nats.Conn, error) {
 	accounts := compile.Accounts(s.contract, s.topology, p)
-	rows := map[string][]*contract.Row{} // by the account that they state, so that one account's credential skips those of the others
+	rows := map[string][]*contract.Row{} // by the account that a row names, or ""; a credential leaves out the rows of other accounts
 	for row := range s.contract.RowsOf(p.Name) {
-		stated := ""
+		rowAccount := ""
 		if row.Account != "" {
-			stated = s.topology.Account(row.ID, row.Account)
+			rowAccount = s.topology.Account(row.ID, row.Account)
 		}
 		if row.In(s.topology.Name) && row.Op.Kind != contract.OpShare {
-			rows[stated] = append(rows[stated], row)
+			rows[rowAccount] = append(rows[rowAccount], row)
 		}
 	}
 	return func(ctx context.Context, account doctor.Account) (*nats.Conn, error) {
@@ -93,7 +92,7 @@ func (s *Space) inspector(p *contract.Profile) func(context.Context, doctor.Acco
 
 // dial connects, and gives up when ctx ends.
 func (s *Space) dial(ctx context.Context, url string, user []nats.Option) (*nats.Conn, error) {
-	opts := slices.Concat(user, []nats.Option{connect.Like(s.beside), nats.NoReconnect(), nats.Name(ClientName), connect.Quiet()})
+	opts := slices.Concat(user, []nats.Option{connect.Like(s.doctorConn), nats.NoReconnect(), nats.Name(ClientName), connect.Quiet()})
 	if deadline, ok := ctx.Deadline(); ok {
 		opts = append(opts, nats.Timeout(time.Until(deadline)))
 	}

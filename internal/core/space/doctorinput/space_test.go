@@ -27,7 +27,7 @@ func TestDoctorLooksAtASpace(t *testing.T) {
 func lookAtSpace(t *testing.T, topology string, p *provisioned) {
 	t.Helper()
 	o, e := doctor.Options{Timeout: patience, Servers: 1}, doctor.Expect{Servers: 1}
-	s := &Space{env: p.env, dir: p.dir, contract: p.contract, topology: p.topology, name: "main", replicas: 1, url: p.url, beside: p.doctor(t)}
+	s := &Space{env: p.env, dir: p.dir, contract: p.contract, topology: p.topology, name: "main", replicas: 1, url: p.url, doctorConn: p.doctor(t)}
 	if err := s.addSpace(&o, &e); err != nil {
 		t.Fatal(err)
 	}
