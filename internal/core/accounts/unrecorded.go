@@ -71,7 +71,9 @@ func (w *Writer) Block(ctx context.Context, accountJWT string, serverJWTs []stri
 }
 
 // PushRestoreAccount pushes a temporary account that imports from a blocked account, and returns its key. See [keydir.Dir.Visitor].
-func (w *Writer) PushRestoreAccount(ctx context.Context, a *keydir.Account, p keydir.Passage, prefix string, until time.Time, rand io.Reader) (nkeys.KeyPair, error) {
+func (w *Writer) PushRestoreAccount(ctx context.Context, a *keydir.Account, p keydir.Passage, prefix string, until time.Time,
+	rand io.Reader,
+) (nkeys.KeyPair, error) {
 	key, token, err := w.Dir.Visitor(a, p, prefix, w.Now(), until, rand)
 	if err != nil {
 		return nil, err

@@ -31,7 +31,8 @@ func recordsLost(f Facts, rec record.Record) error {
 		return err
 	}
 	return holds{errors.New(DescribeUnrecorded(period)),
-		`revoke each such file with cotalctl revoke FILE; or revoke all credentials of space ` + rec.Space + ` with cotalctl revoke "*", and issue them again`}
+		`revoke each such file with cotalctl revoke FILE; or revoke all credentials of space ` + rec.Space +
+			` with cotalctl revoke "*", and issue them again`}
 }
 
 // DescribeUnrecorded says which credentials a period without records concerns.
@@ -101,7 +102,8 @@ func followsBackup(f Facts, rec record.Record) error {
 	if !filepath.IsAbs(rec.Contract) || !files.Inside(filepath.Join(record.Folder(f.Dir, rec.Space), record.RestoredContract), rec.Contract) {
 		return nil
 	}
-	return holds{fmt.Errorf("space %s reads its contract from the backup's copy in %s, so edits of other files do not count", rec.Space, show.Path(rec.Contract)),
+	return holds{fmt.Errorf("space %s reads its contract from the backup's copy in %s, so edits of other files do not count",
+		rec.Space, show.Path(rec.Contract)),
 		"name your own files with cotalctl provision space " + rec.Space + " --contract PATH"}
 }
 

@@ -83,7 +83,8 @@ func missedServers(f Facts, kind Kind, named bool) error {
 	case Apply:
 		return holds{fact, name + ", or change only the directory with --offline"}
 	case ReplaceSystem, ReplaceOperator:
-		return holds{fact, name + "; or change only the directory with --offline, and then restart every server with the output of cotalctl broker config"}
+		return holds{fact, name + "; or change only the directory with --offline, and then restart every server with " +
+			"the output of cotalctl broker config"}
 	}
 	return holds{fact, name + "; or change only the directory with --offline, and update them later: " + provisionCommand(f) + " --server URL"}
 }

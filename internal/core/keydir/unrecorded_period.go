@@ -33,7 +33,8 @@ func (d *Dir) Gap(space string) (g Gap, err error) {
 func (d *Dir) EditGap(space string, change func(*Gap)) error {
 	was, err := d.Gap(space)
 	g := was
-	if change(&g); err != nil || g == was {
+	change(&g)
+	if err != nil || g == was {
 		return err
 	}
 	return d.writeJSON(unrecordedPeriodRel(space), g)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/minted"
@@ -42,7 +41,7 @@ func Overprivileged(s *space.Space) (*space.Change, error) {
 	return change, nil
 }
 
-// lockedOut returns the users of the overprivileged credentials who have no other credential in the same account after the revocation.
+// lockedOut names the user of each overprivileged credential, if that user has no other credential in the same account after the revocation.
 func lockedOut(s *space.Space, all []minted.Overprivileged, set keydir.RevocationSet) (names []string) {
 	remaining := slices.DeleteFunc(minted.Valid(s.Loaded, s.Env.Now()), set.Revokes)
 	holders := minted.HoldersOf(s.Contract, remaining)
@@ -51,5 +50,5 @@ func lockedOut(s *space.Space, all []minted.Overprivileged, set keydir.Revocatio
 			names = append(names, cred.Name)
 		}
 	}
-	return sorted.Set(names)
+	return names
 }

@@ -100,14 +100,16 @@ func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 	if err != nil {
 		return err
 	}
-	if !entry.Late && len(entry.Ended)+len(entry.Items) > 0 {
+	revokesAny := len(entry.Ended)+len(entry.Items) > 0
+	if revokesAny && !entry.Late {
 		changelog.Warn(s.Env.Notes, changelog.Append(record.Folder(s.Dir, s.Name), s.Env.Now(), entry))
 	}
 	servers := &s.Servers
 	if err := target.InTurn(servers.AwaitOwnBroker, servers.PushToLinked, servers.PushToRest, servers.NoteSilent); err != nil {
 		return err
 	}
-	if s.Servers.Result.Superseded != nil || s.Servers.Result.SystemAhead && writer.RevokesInSystem() {
+	notStored := servers.Result.Superseded != nil || servers.Result.SystemAhead && writer.RevokesInSystem()
+	if revokesAny && notStored {
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s is out of date, so only the servers have the revocation; "+
 			"the next run from the current copy records it\n", show.Path(s.Request.Dir))
 	}

@@ -330,7 +330,7 @@ func (f *Fitness) CheckConnectSize(cred *mint.Credential) error {
 	f.floors.ControlLine = line
 	report := f.survey.Judge(f.floors)
 	f.notePassed(report)
-	return f.dialer.Env.refuseUnfit(withoutNeededListeners(f.dialer, report))
+	return f.dialer.Env.refuseUnfit(withoutNeededListeners(LoginsOf(f.dialer.contract, f.dialer.topology, ""), report))
 }
 
 // Record writes the log entry. Call it before the change, so that no change goes unlogged.

@@ -145,7 +145,8 @@ func TestOvertakenMint(t *testing.T) {
 func TestBatchSeesAChangedContract(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"shop.yaml", "shop"} {
-		path, batch := filepath.Join(t.TempDir(), name), space.NewBatch(&space.Env{})
+		path := filepath.Join(t.TempDir(), name)
+		batch := space.NewBatch(&space.Env{})
 		rig.Command(t, 0, "init", path)
 		load := func() any {
 			c, _, err := batch.Load(record.Choice{Contract: path}, record.Record{})
@@ -156,7 +157,8 @@ func TestBatchSeesAChangedContract(t *testing.T) {
 			t.Errorf("%s is not cached", name)
 		}
 		must.OK(filepath.WalkDir(path, func(file string, _ os.DirEntry, err error) error {
-			if before := load(); filepath.Ext(file) == ".yaml" {
+			before := load()
+			if filepath.Ext(file) == ".yaml" {
 				must.OK(os.WriteFile(file, append(must.Get(os.ReadFile(file)), '\n'), 0o600))
 				if load() == before {
 					t.Errorf("a change of %s is not noticed", file)
