@@ -44,7 +44,7 @@ func (c *ProvisionSpaceCmd) operator(a *app.App) (*space.Operator, error) {
 		if !c.NamesServers() && !c.Offline && a.Work.Known(a.Ctx) == "" {
 			c.Server = strings.Join(stored.URLs(), ",")
 		}
-		o.JWT, o.Key, o.Keep = stored.JWT, stored.Key, stored.EditSystem
+		o.JWT, o.Key, o.EditStore = stored.JWT, stored.Key, stored.EditSystem
 		o.Store = workspace.Absolute(stored.Dir())
 	}
 	if c.OperatorKey != "" {
@@ -55,7 +55,7 @@ func (c *ProvisionSpaceCmd) operator(a *app.App) (*space.Operator, error) {
 }
 
 func withKeyFile(o space.Operator, file string) *space.Operator {
-	o.OneKey = true
+	o.KeyIsNamed = true
 	o.Key = func(trusted *jwt.OperatorClaims, keys []string) (nkeys.KeyPair, error) {
 		return nsc.KeyIn(file, trusted, keys)
 	}

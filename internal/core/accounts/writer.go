@@ -104,7 +104,7 @@ func (r Locked) AddSystemKey(serverJWTs []string, o keydir.Options) error {
 	return d.StageSystem(o)
 }
 
-// DropOldSystemKeys removes every signing key of the system account, except the key that [Record.AddSystemKey] added.
+// DropOldSystemKeys removes every signing key of the system account, except the key that [Locked.AddSystemKey] added.
 func (r Locked) DropOldSystemKeys() error { return r.w.Dir.DropSystem(r.w.Now()) }
 
 // ReplaceOperator signs all accounts of the directory with a new key. It keeps the revocations in serverJWTs.

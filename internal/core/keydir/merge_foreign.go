@@ -107,8 +107,8 @@ func (a *Account) DiffAccount(serverJWT string) ([]string, error) {
 	return had.diff(has), nil
 }
 
-// SignedBy reports whether an account JWT lists key as a signing key.
-func SignedBy(account, key string) bool {
+// ListsSigningKey reports whether an account JWT lists key as a signing key.
+func ListsSigningKey(account, key string) bool {
 	c, err := jwt.DecodeAccountClaims(account)
 	return err == nil && c.SigningKeys.Contains(key)
 }

@@ -69,7 +69,7 @@ func (d *Dir) SystemAhead(serverJWTs []string) bool {
 			return true
 		}
 		// An earlier release leaves no revision when it rotates the key.
-		trusted := slices.ContainsFunc(d.SystemSigners(), func(key string) bool { return SignedBy(token, key) })
+		trusted := slices.ContainsFunc(d.SystemSigners(), func(key string) bool { return ListsSigningKey(token, key) })
 		return !trusted && lastIssued(token) > d.system.IssuedAt
 	})
 }

@@ -162,7 +162,7 @@ func TestRenewalIgnoresOtherOperators(t *testing.T) {
 		claims.SigningKeys.Add(key)
 		held := natstest.Must(keydir.SignAccount(claims, c.signer, onDay(1)))(t)
 		r := natstest.Must(d.DraftRenewal([]string{held}, onDay(20), rand.Reader))(t)
-		if got := keydir.SignedBy(r.JWT, key); got != c.kept {
+		if got := keydir.ListsSigningKey(r.JWT, key); got != c.kept {
 			t.Errorf("a key that the %s operator added: kept is %v, want %v", name, got, c.kept)
 		}
 	}

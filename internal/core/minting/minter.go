@@ -43,7 +43,7 @@ func (m *run) racedWithApply(failure error) bool {
 		return false
 	}
 	if errors.As(failure, &scopedKeyError{}) {
-		release, err := space.Pause(m.env, m.dir)
+		release, err := space.LockForRecords(m.env, m.dir)
 		if err != nil {
 			return false
 		}

@@ -19,7 +19,7 @@ func (m *run) recordIfStillAllowed(all []*Minted, write func() error) error {
 	if !reused && !unscoped {
 		return write()
 	}
-	release, err := space.Pause(m.env, m.dir)
+	release, err := space.LockForRecords(m.env, m.dir)
 	if err != nil {
 		return err
 	}

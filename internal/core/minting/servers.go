@@ -33,7 +33,7 @@ func (m *run) checkTrusted(issuer *mint.Issuer) error {
 		remedy = exit.Advice(found.superseded)
 	}
 	for _, token := range found.jwts {
-		if token != "" && !keydir.SignedBy(token, issuer.PublicKey()) {
+		if token != "" && !keydir.ListsSigningKey(token, issuer.PublicKey()) {
 			return exit.Refused(fmt.Errorf("a server does not trust the signing key %s, and would refuse the credential; nothing was written",
 				issuer.PublicKey()), remedy)
 		}

@@ -24,7 +24,7 @@ func changeOf(s *space.Space, set keydir.RevocationSet) (*space.Change, error) {
 		return nil, err
 	}
 	fixed := resolved{set: set, records: minted.Valid(s.Loaded, s.Env.Now())}
-	return s.BareChange(plan, func() error { return storeAndPush(s, func() (resolved, error) { return fixed, nil }) }), nil
+	return s.UnloggedChange(plan, func() error { return storeAndPush(s, func() (resolved, error) { return fixed, nil }) }), nil
 }
 
 // resolved is a revocation set with the records that it was derived from.

@@ -86,7 +86,7 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 		set, err := revocationsOf(s, users, current.records, chosen, everywhere)
 		return resolved{set, current.records}, err
 	}
-	return s.BareChange(plan, func() error {
+	return s.UnloggedChange(plan, func() error {
 		if err := storeAndPush(s, resolveAgain); err != nil {
 			return err
 		}

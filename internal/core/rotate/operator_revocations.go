@@ -64,7 +64,7 @@ func askServers(s *space.Space, keys []string) (tokens []string, err error) {
 	}
 	s.Attach()
 	defer s.Servers.Close()
-	if err := target.InTurn(s.Servers.Start, s.Servers.LinkAll, s.Servers.Missed); err != nil {
+	if err := target.InTurn(s.Servers.Start, s.Servers.LinkAll, s.Servers.CheckAllReached); err != nil {
 		return nil, err
 	}
 	for _, key := range keys {

@@ -40,7 +40,7 @@ func PlanAccounts(s *Space, edit AccountEdit) (*AccountPlan, error) {
 		spec.MaxJWT = maxJWT
 		acc, err := InspectAccount(s, name, spec)
 		if err == nil && acc.Change == keydir.Create {
-			err = reserveAccount(s, spec.AccountSpec)
+			err = reserveAgentKeys(s, spec.AccountSpec)
 		}
 		if err != nil {
 			return nil, err
@@ -68,7 +68,7 @@ func (p *AccountPlan) Actions() []provision.Action {
 // neither the servers nor the contract use JetStream.
 func (p *AccountPlan) WithoutStores() []string {
 	s := p.space
-	found := s.Servers.Home.Census
+	found := s.Servers.Primary.Census
 	hasJetStream := func(server *census.Server) bool { return server.JetStream }
 	if found != nil && len(s.Contract.Resources) == 0 && !slices.ContainsFunc(found.Servers, hasJetStream) {
 		return s.Topology.Accounts
@@ -82,7 +82,7 @@ func (p *AccountPlan) WithoutStores() []string {
 func (p *AccountPlan) CatchUp(push func() error) (*AccountPlan, error) {
 	s := p.space
 	rejected := func(acc AccountState) bool {
-		distrusted := slices.ContainsFunc(acc.Spec.Held, s.Servers.Home.Distrusts)
+		distrusted := slices.ContainsFunc(acc.Spec.Held, s.Servers.Primary.Distrusts)
 		return acc.lacksSigningKey() || distrusted || acc.deleted && !s.Request.PlanOnly
 	}
 	if !slices.ContainsFunc(p.Accounts, rejected) {
@@ -102,7 +102,7 @@ func (p *AccountPlan) CatchUp(push func() error) (*AccountPlan, error) {
 // change of the listed users or of the contract. Revise does nothing if the servers could not get the new JWT.
 func (p *AccountPlan) Revise() error {
 	s := p.space
-	if !s.Provisioned() || s.Request.Offline || s.Servers.Home.TakesNoPush() {
+	if !s.Provisioned() || s.Request.Offline || s.Servers.Primary.TakesNoPush() {
 		return nil
 	}
 	spec := p.Accounts[0].Spec

@@ -141,7 +141,7 @@ func (acc AccountState) serverDiff() []string {
 
 // lacksSigningKey reports whether a server lacks the account's current signing key, and so rejects all new credentials.
 func (acc AccountState) lacksSigningKey() bool {
-	lacks := func(token string) bool { return token != "" && !keydir.SignedBy(token, acc.Stored.Signing) }
+	lacks := func(token string) bool { return token != "" && !keydir.ListsSigningKey(token, acc.Stored.Signing) }
 	return acc.Stored != nil && slices.ContainsFunc(acc.Spec.Held, lacks)
 }
 

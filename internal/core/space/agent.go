@@ -44,8 +44,8 @@ func (s *Space) NewScopedKey(name string) (nkeys.KeyPair, string, error) {
 	return key, public, err
 }
 
-// reserveAccount fails unless the agent has the keys for a new account.
-func reserveAccount(s *Space, spec keydir.AccountSpec) error {
+// reserveAgentKeys fails unless the agent has the keys for a new account.
+func reserveAgentKeys(s *Space, spec keydir.AccountSpec) error {
 	a, err := s.Agent()
 	if err != nil {
 		return err

@@ -76,13 +76,13 @@ func NewPlan(space string, actions ...provision.Action) *provision.Plan {
 	return &provision.Plan{Schema: provision.PlanSchema, Space: space, Actions: actions}
 }
 
-// NewChange is like [Space.BareChange], but the Change also writes an entry to the space's log.
+// NewChange is like [Space.UnloggedChange], but the Change also writes an entry to the space's log.
 func (s *Space) NewChange(plan *provision.Plan, apply func() error) *Change {
-	return s.BareChange(plan, func() error { return Logged(s, plan, apply) })
+	return s.UnloggedChange(plan, func() error { return Logged(s, plan, apply) })
 }
 
-// BareChange returns a Change that calls apply, and then records the servers that the user has named. It writes no log entry.
-func (s *Space) BareChange(plan *provision.Plan, apply func() error) *Change {
+// UnloggedChange returns a Change that calls apply, and then records the servers that the user has named. It writes no log entry.
+func (s *Space) UnloggedChange(plan *provision.Plan, apply func() error) *Change {
 	return &Change{Plan: plan, Reached: s.Servers.Reached, Apply: func() error {
 		if err := apply(); err != nil || s.unlocked {
 			return err

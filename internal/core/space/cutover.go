@@ -43,8 +43,8 @@ func (s wantedSpace) cutAt(old record.Record) (int64, error) {
 // InTheWay is the reason given for refusing a cutover while an old durable exists.
 const InTheWay = "of the old contract: run cotalctl cutover delete first"
 
-// cutRefusals returns a refusal for each old durable that blocks an in-place cutover.
-func cutRefusals(s *Space) ([]provision.Action, error) {
+// cutoverRefusals returns a refusal for each old durable that blocks an in-place cutover.
+func cutoverRefusals(s *Space) ([]provision.Action, error) {
 	if s.Request.CutFrom == "" {
 		return nil, nil
 	}

@@ -31,13 +31,13 @@ import (
 // Operator is an external operator, under which a directory creates its accounts. See [keydir.Dir.Guest].
 type Operator struct {
 	// Key returns the first of the keys whose seed is at hand. op is the operator that the servers trust.
-	Key    func(op *jwt.OperatorClaims, keys []string) (nkeys.KeyPair, error)
-	OneKey bool          // the user has named the key
-	JWT    string        // the operator's own copy, or ""
-	Store  string        // the absolute path of its folder in an nsc store, or ""
-	Login  []nats.Option // of a system user; nil takes Request.Creds
+	Key        func(op *jwt.OperatorClaims, keys []string) (nkeys.KeyPair, error)
+	KeyIsNamed bool          // the user has named the key
+	JWT        string        // the operator's own copy, or ""
+	Store      string        // the absolute path of its folder in an nsc store, or ""
+	Login      []nats.Option // of a system user; nil takes Request.Creds
 	// Keep, if not nil, passes the operator's own copy of the system account through edit, so that its next push undoes nothing.
-	Keep func(edit func(token string) (string, error)) error
+	EditStore func(edit func(token string) (string, error)) error
 }
 
 // joining puts a signing key of the directory into the system account of servers that run already.
@@ -107,9 +107,9 @@ func (j joining) join(op trustedOperator) ([]provision.Action, error) {
 	if len(actions) > 0 && s.Request.PlanOnly { // the accounts still have the old signature
 		s.Servers.rekeys = true
 	}
-	lacksKey := func(token string) bool { return !keydir.SignedBy(token, j.made.GuestKey()) }
+	lacksKey := func(token string) bool { return !keydir.ListsSigningKey(token, j.made.GuestKey()) }
 	if j.made != nil && !slices.ContainsFunc(system.all, lacksKey) {
-		return actions, j.updateStore(op, system, "", j.made.GuestKey(), j.made.FormerGuestKey())
+		return actions, j.updateNscStore(op, system, "", j.made.GuestKey(), j.made.FormerGuestKey())
 	}
 	if err := j.checkFit(); err != nil {
 		return nil, err
@@ -220,7 +220,7 @@ func (j joining) signerOf(op *jwt.OperatorClaims) (nkeys.KeyPair, error) {
 		return nil, exit.Refused(fmt.Errorf("the server does not trust %s, the key that signs the accounts of %s",
 			j.made.SignerKey(), show.Path(j.space.Request.Dir)),
 			"name the servers that do; if their operator has retired the key, give the directory another with --operator or --operator-key")
-	case trusted && !given.OneKey:
+	case trusted && !given.KeyIsNamed:
 		return j.made.OperatorSigner()
 	}
 	return given.Key(op, keys)
@@ -337,17 +337,17 @@ func (j joining) addKey(op trustedOperator, system systemJWTs) error {
 	if err != nil {
 		return err
 	}
-	if err := j.store(keydir.ExternalOperator{Operator: op.token, Signer: op.signer, System: pushed, SystemKey: key}); err != nil {
+	if err := j.writeDirectory(keydir.ExternalOperator{Operator: op.token, Signer: op.signer, System: pushed, SystemKey: key}); err != nil {
 		return err
 	}
 	if err := j.link.Push(env.Context, pushed); err != nil {
 		return connect.Explained("the system account", err)
 	}
-	return j.updateStore(op, system, pushed, public, old)
+	return j.updateNscStore(op, system, pushed, public, old)
 }
 
-// store makes the directory under the operator, or gives the existing directory its new key.
-func (j joining) store(operator keydir.ExternalOperator) error {
+// writeDirectory makes the directory under the operator, or gives the existing directory its new key.
+func (j joining) writeDirectory(operator keydir.ExternalOperator) error {
 	s := j.space
 	if j.made != nil {
 		return Edit(s.Env, s.Request.Dir, s.Request.Timeout, func(d *keydir.Dir) error {
@@ -365,18 +365,18 @@ func (j joining) store(operator keydir.ExternalOperator) error {
 	return err
 }
 
-// updateStore replaces the key old by key in the nsc store's copy of the system account. Changes in that copy that were never pushed stay
+// updateNscStore replaces the key old by key in the nsc store's copy of the system account. Changes in that copy that were never pushed stay
 // unpushed. pushed is the JWT that this run has pushed, or "" if the key is from an earlier run. Such a key is not put into a copy that
 // was edited since, because the owner may have removed the key after a leak.
-func (j joining) updateStore(op trustedOperator, system systemJWTs, pushed, key, old string) error {
+func (j joining) updateNscStore(op trustedOperator, system systemJWTs, pushed, key, old string) error {
 	s := j.space
 	given := s.Request.operator
-	if given == nil || given.Keep == nil || s.Request.PlanOnly {
+	if given == nil || given.EditStore == nil || s.Request.PlanOnly {
 		return nil
 	}
-	return given.Keep(func(token string) (string, error) {
+	return given.EditStore(func(token string) (string, error) {
 		switch {
-		case keydir.SignedBy(token, key):
+		case keydir.ListsSigningKey(token, key):
 			return token, nil
 		case pushed == "" && dateOf(token) >= dateOf(system.newest):
 			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the store's system account lacks the directory's key %s; "+

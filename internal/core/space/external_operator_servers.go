@@ -52,7 +52,7 @@ func refreshCopies(v *Servers) error {
 				"nsc push would undo any other change, until you run nsc pull --account " + show.Arg(name) + " --overwrite-newer")
 		}
 	}
-	if v.strict && len(stores) == 0 {
+	if v.needsAllServers && len(stores) == 0 {
 		v.Say("note: if nsc pull has copied the space's accounts into a store, pull again: a push of an older copy undoes this change; " +
 			"provision space with --operator names a store that is kept current")
 	}
@@ -87,7 +87,7 @@ func (d *Dialer) checkPinned(nc *nats.Conn) error {
 }
 
 // CheckAdmitted fails with [ErrPinned] if an external operator's servers refuse the users of one of the space's accounts.
-func (v *Servers) CheckAdmitted() error { return v.checkPinned(v.Home.Doctor) }
+func (v *Servers) CheckAdmitted() error { return v.checkPinned(v.Primary.Doctor) }
 
 // connectAccount calls [Dialer.Connect], and explains the error if resolver_pinned_accounts has refused the login.
 func (v *Servers) connectAccount(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
@@ -116,8 +116,8 @@ func refusesUser(d *Dialer, key signingKey) bool {
 	})
 }
 
-// LostKey explains why the servers refuse a directory's system credential. It returns other errors as they are.
-func LostKey(d *keydir.Dir, urls string, err error) error {
+// ExplainRefusedLogin explains why the servers refuse a directory's system credential. It returns other errors as they are.
+func ExplainRefusedLogin(d *keydir.Dir, urls string, err error) error {
 	if d == nil || !errors.Is(connect.Cause(err), nats.ErrAuthorization) {
 		return err
 	}

@@ -28,12 +28,12 @@ func ProvisionHolder(s *Space, lifecycle string, params record.Params) (*Change,
 
 // ProvisionInput is like [ProvisionHolder], for parameters that are already parsed and checked.
 func ProvisionInput(s *Space, lifecycle string, in compile.Input) (*Change, error) {
-	if err := s.restoreMemory(); err != nil {
+	if err := s.recreateMemoryStores(); err != nil {
 		return nil, err
 	}
 	plan, err := s.session.PlanLifecycle(s.Env.Context, lifecycle, in)
 	if err == nil {
-		err = noteMemory(s, plan, memoryOfHolder)
+		err = noteMemoryStores(s, plan, memoryOfHolder)
 	}
 	return s.change(plan, credential.BadInput(err))
 }
@@ -44,7 +44,7 @@ func RemoveHolder(s *Space, lifecycle string, params record.Params) (*Change, er
 	if err != nil {
 		return nil, err
 	}
-	if err := s.restoreMemory(); err != nil {
+	if err := s.recreateMemoryStores(); err != nil {
 		return nil, err
 	}
 	plan, err := s.session.PlanRemoval(s.Env.Context, lifecycle, in)

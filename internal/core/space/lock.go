@@ -50,11 +50,11 @@ func lockDir(e *Env, d *keydir.Dir, opts lockOptions) (unlock func(), err error)
 	return unlock, nil
 }
 
-// pauseWait is how long [Pause] waits, unless the user gives --timeout. It outlasts the apply of a large policy.
+// pauseWait is how long [LockForRecords] waits, unless the user gives --timeout. It outlasts the apply of a large policy.
 const pauseWait = time.Minute
 
-// Pause keeps other commands from editing a directory until release is called. The caller may only add records.
-func Pause(env *Env, d *keydir.Dir) (release func(), err error) {
+// LockForRecords keeps other commands from editing a directory until release is called. The caller may only add records.
+func LockForRecords(env *Env, d *keydir.Dir) (release func(), err error) {
 	b := env.batch
 	leaveBatch := func() {}
 	if b != nil {

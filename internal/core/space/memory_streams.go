@@ -74,9 +74,9 @@ func InMemory(s record.Loaded) (func(provision.Action) bool, error) {
 	}, nil
 }
 
-// restoreMemory recreates the streams and durables that use memory storage, since the embedded broker starts without them. It skips the
+// recreateMemoryStores recreates the streams and durables that use memory storage, since the embedded broker starts without them. It skips the
 // accounts in newAccounts, which do not exist yet.
-func (s *Space) restoreMemory(newAccounts ...string) error {
+func (s *Space) recreateMemoryStores(newAccounts ...string) error {
 	if s.Servers.Broker == nil || s.restored || !keepsMemory(s.Contract) {
 		return nil
 	}
@@ -102,8 +102,8 @@ const (
 	memoryOfHolder = "in memory: it is lost when this command exits; provision it on the running broker, and again after each restart"
 )
 
-// noteMemory adds note to the actions that create something in memory, if the broker is embedded or does not exist yet.
-func noteMemory(s *Space, plan *provision.Plan, note string) error {
+// noteMemoryStores adds note to the actions that create something in memory, if the broker is embedded or does not exist yet.
+func noteMemoryStores(s *Space, plan *provision.Plan, note string) error {
 	if s.Servers.Broker == nil && s.Dir != nil || !keepsMemory(s.Contract) {
 		return nil
 	}
@@ -154,5 +154,5 @@ func (r hostedSpace) restore(env *Env, h *Hosted, broker *embedded.Server) error
 	}
 	s.session = s.Stores().Open()
 	defer s.session.Close()
-	return s.restoreMemory()
+	return s.recreateMemoryStores()
 }

@@ -37,10 +37,10 @@ const (
 
 // traits are the ways in which the purposes differ.
 type traits struct {
-	kind   condition.Kind
-	noWait bool // the command waits for no other command and no slow server, and continues if the contract fails to load
-	strict bool // the servers must be counted, even with --skip-doctor, and their clocks must agree
-	rekeys bool // the directory's key is being replaced, so the servers need not trust it
+	kind            condition.Kind
+	noWait          bool // the command waits for no other command and no slow server, and continues if the contract fails to load
+	needsAllServers bool // the servers must be counted, even with --skip-doctor, and their clocks must agree
+	rekeys          bool // the directory's key is being replaced, so the servers need not trust it
 }
 
 var purposes = map[Purpose]traits{
@@ -48,16 +48,16 @@ var purposes = map[Purpose]traits{
 	ToProvision:       {kind: condition.Provision},
 	ToAdopt:           {kind: condition.Restore},
 	ToBackUp:          {kind: condition.Backup},
-	ToRevoke:          {kind: condition.RevokeKey, noWait: true, strict: true},
-	ToRotate:          {kind: condition.Keys, strict: true},
-	ToReplaceSystem:   {kind: condition.ReplaceSystem, strict: true},
-	ToMove:            {kind: condition.Move, strict: true},
-	ToUndoRestore:     {kind: condition.Restore, strict: true},
+	ToRevoke:          {kind: condition.RevokeKey, noWait: true, needsAllServers: true},
+	ToRotate:          {kind: condition.Keys, needsAllServers: true},
+	ToReplaceSystem:   {kind: condition.ReplaceSystem, needsAllServers: true},
+	ToMove:            {kind: condition.Move, needsAllServers: true},
+	ToUndoRestore:     {kind: condition.Restore, needsAllServers: true},
 	toInspect:         {kind: condition.Stores, noWait: true},
-	ToSetUpCallout:    {kind: condition.Apply, strict: true},
+	ToSetUpCallout:    {kind: condition.Apply, needsAllServers: true},
 	ToApply:           {kind: condition.Apply},
-	ToRestore:         {kind: condition.Restore, strict: true},
-	ToReplaceOperator: {kind: condition.ReplaceOperator, strict: true, rekeys: true},
+	ToRestore:         {kind: condition.Restore, needsAllServers: true},
+	ToReplaceOperator: {kind: condition.ReplaceOperator, needsAllServers: true, rekeys: true},
 }
 
 // NewSpace returns a Space that is not open yet. No other function makes a Space.
@@ -84,7 +84,7 @@ func Open(env *Env, req Request, p Purpose) (*Space, error) {
 	case ToReplaceSystem, ToUndoRestore, ToSetUpCallout:
 		steps = []func() error{s.loadRecorded, s.Start, v.CheckAccess, check, v.LinkAll}
 	case ToMove:
-		steps = []func() error{running, s.loadRecorded, s.Start, v.CheckAccess, v.LinkAll, v.Missed, check}
+		steps = []func() error{running, s.loadRecorded, s.Start, v.CheckAccess, v.LinkAll, v.CheckAllReached, check}
 	case toInspect: // the doctor lists the conditions itself
 		steps = []func() error{s.loadRecorded, s.Start}
 	default:

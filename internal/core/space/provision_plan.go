@@ -27,7 +27,7 @@ func accountActions(s *Space, accountPlan *AccountPlan) ([]provision.Action, err
 				"correct the row, or first run cotalctl deprovision scoped "+k.Name)
 		}
 	}
-	actions, err := cutRefusals(s)
+	actions, err := cutoverRefusals(s)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func readVersions(s *Space, assessed *apply.Plan) (replaced *contract.Contract, 
 // planStores compares the streams, buckets and durables with the servers. It does not ask the accounts in withoutStores.
 func planStores(s *Space, withoutStores []string, versions assess.Change) (*provision.Plan, error) {
 	if s.Provisioned() {
-		if err := s.restoreMemory(withoutStores...); err != nil {
+		if err := s.recreateMemoryStores(withoutStores...); err != nil {
 			return nil, err
 		}
 	}
@@ -80,7 +80,7 @@ func planStores(s *Space, withoutStores []string, versions assess.Change) (*prov
 	if err != nil {
 		return nil, explainRoom(s.Loaded, err)
 	}
-	return plan, cmp.Or(noteMemory(s, plan, memoryOfSpace), refuseShortRetention(s.Loaded, plan, s.Env.Now()))
+	return plan, cmp.Or(noteMemoryStores(s, plan, memoryOfSpace), refuseShortRetention(s.Loaded, plan, s.Env.Now()))
 }
 
 // observedStores returns [Space.Stores] with the facts about the servers that let a plan foresee refusals and harm.

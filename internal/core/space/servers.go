@@ -33,7 +33,7 @@ type Servers struct {
 
 	Broker   *embedded.Server // nil unless it runs in this process
 	NoServer bool             // no broker runs, and another command has the directory's stores
-	Home     accounts.Link    // the link to the broker that the command addresses first; it connects on demand
+	Primary  accounts.Link    // the link to the broker that the command addresses first; it connects on demand
 	Set      *brokers.Set     // all linked brokers; nil until Home's servers are counted, and if they cannot be counted
 
 	own      *keydir.Running     // the broker that runs on the directory, if the command uses that broker
@@ -109,7 +109,7 @@ func (v *Servers) use(broker *embedded.Server) {
 
 // Close closes the connections, and stops the embedded broker unless a batch owns it.
 func (v *Servers) Close() {
-	v.Home.Close()
+	v.Primary.Close()
 	v.Set.Close()
 	if v.Broker != nil && v.Env.batch == nil {
 		if err := v.Broker.Shutdown(); err != nil {
@@ -120,8 +120,8 @@ func (v *Servers) Close() {
 
 // connectSystem connects to an external broker with the credential that may push account JWTs.
 func (v *Servers) connectSystem() (err error) {
-	if v.External() && v.Home.Pusher == nil {
-		v.Home.Pusher, err = v.pusher(v.Req.Creds)
+	if v.External() && v.Primary.Pusher == nil {
+		v.Primary.Pusher, err = v.pusher(v.Req.Creds)
 	}
 	return err
 }
@@ -129,8 +129,8 @@ func (v *Servers) connectSystem() (err error) {
 // connectDoctor connects in the doctor role.
 func (v *Servers) connectDoctor() error {
 	err := record.RequireRole(v.contract, contract.RoleDoctor)
-	if err == nil && v.Home.Doctor == nil {
-		v.Home.Doctor, err = v.system(contract.RoleDoctor)
+	if err == nil && v.Primary.Doctor == nil {
+		v.Primary.Doctor, err = v.system(contract.RoleDoctor)
 	}
 	return err
 }
@@ -140,7 +140,7 @@ func (v *Servers) AsDoctor(ask func(*nats.Conn) error) error {
 	if err := v.connectDoctor(); err != nil {
 		return err
 	}
-	return ask(v.Home.Doctor)
+	return ask(v.Primary.Doctor)
 }
 
 // CheckAccess verifies that an external broker answers, accepts the directory's system credential, and is recent enough.
@@ -154,14 +154,14 @@ func (v *Servers) CheckAccess() error {
 	if err := v.connectSystem(); err != nil {
 		return err
 	}
-	return connect.CheckVersion(v.Home.Pusher.ConnectedServerVersion(), v.contract.Broker.Floor)
+	return connect.CheckVersion(v.Primary.Pusher.ConnectedServerVersion(), v.contract.Broker.Floor)
 }
 
 // MaxPayload returns the largest message that the servers accept, or 0 if no server was reached.
 func (v *Servers) MaxPayload() int {
 	switch {
-	case v.Home.Pusher != nil:
-		return v.Home.MaxPayload()
+	case v.Primary.Pusher != nil:
+		return v.Primary.MaxPayload()
 	case v.Broker != nil:
 		return v.Dir.ConfigOptions().MaxPayload
 	}

@@ -36,26 +36,26 @@ func (v *Servers) link() error {
 	if err := cmp.Or(err, v.connectSystem()); err != nil {
 		return err
 	}
-	v.Home.URL = v.url
-	v.Home.Listener = v.listener
+	v.Primary.URL = v.url
+	v.Primary.Listener = v.listener
 	if err = v.connectDoctor(); err == nil {
-		v.Set, err = brokers.Open(v.Env.Context, config, &v.Home)
+		v.Set, err = brokers.Open(v.Env.Context, config, &v.Primary)
 	}
 	mayStayUncounted := config.Roll.Stated.Skip || record.RequireRole(v.contract, contract.RoleDoctor) != nil
 	switch {
 	case err == nil:
-		if err := v.checkCounted(&v.Home); err != nil {
+		if err := v.checkCounted(&v.Primary); err != nil {
 			return err
 		}
 		v.writer.Links = v.Set.Links()
-	case v.strict || !mayStayUncounted:
+	case v.needsAllServers || !mayStayUncounted:
 		return err
 	default: // the servers cannot be counted, so only the resolvers' answers confirm a push
-		if v.Home.Doctor != nil {
-			v.Home.Doctor.Close()
-			v.Home.Doctor = nil
+		if v.Primary.Doctor != nil {
+			v.Primary.Doctor.Close()
+			v.Primary.Doctor = nil
 		}
-		v.writer.Links = []*accounts.Link{&v.Home}
+		v.writer.Links = []*accounts.Link{&v.Primary}
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func (v *Servers) config() (brokers.Config, error) {
 	if fit := v.Req.Fit; fit != nil {
 		c.Roll.Stated.Servers = fit.Servers
 		c.Roll.Stated.Clusters = fit.Cluster
-		c.Roll.Stated.Skip = fit.SkipDoctor != "" && !v.strict
+		c.Roll.Stated.Skip = fit.SkipDoctor != "" && !v.needsAllServers
 	}
 	c.URLs = strings.Split(v.url, ",")
 	c.Dial = v.linkTo
@@ -108,7 +108,7 @@ func (v *Servers) linkTo(url string) (l *accounts.Link, err error) {
 func (v *Servers) checkCounted(l *accounts.Link) error {
 	c := l.Census
 	for _, s := range c.Members() {
-		if err := checkClock(s.Name, s.Ahead); err != nil && v.strict {
+		if err := checkClock(s.Name, s.Ahead); err != nil && v.needsAllServers {
 			return err
 		}
 	}
@@ -151,7 +151,7 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 		switch {
 		case found != nil:
 			return found()
-		case v.strict && !v.noWait:
+		case v.needsAllServers && !v.noWait:
 			return cmp.Or(slice.Map(v.Set.Links(), v.checkCounted)...)
 		}
 		return nil
@@ -161,17 +161,17 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 		o.Until = time.Now()
 	case v.noWait:
 		o.Until = v.began.Add(v.Timeout)
-	case v.strict || v.Req.Patient:
+	case v.needsAllServers || v.Req.Patient:
 		o.Forming = time.Now().Add(limit)
-		if census.Forming(v.Home.Census.Servers, v.Set.Roll().Stated.Servers) {
+		if census.Forming(v.Primary.Census.Servers, v.Set.Roll().Stated.Servers) {
 			defer retry.Announce(v.Env.Context, awaitedCluster, limit.Round(time.Second))()
 		}
 	}
 	return v.Set.Complete(v.Env.Context, o)
 }
 
-// Missed returns why some server may lack the accounts, or nil if every server is accounted for.
-func (v *Servers) Missed() error {
+// CheckAllReached returns why some server may lack the accounts, or nil if every server is accounted for.
+func (v *Servers) CheckAllReached() error {
 	if v.Set == nil {
 		return v.Result.Lost
 	}
@@ -189,7 +189,7 @@ func (v *Servers) Missed() error {
 }
 
 // MissedServers returns why some servers may have been missed, or nil if all are known to have answered.
-func (s *Space) MissedServers() error { return s.Servers.Missed() }
+func (s *Space) MissedServers() error { return s.Servers.CheckAllReached() }
 
 // OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It returns a line for each account that was not
 // pushed to them, and the findings about their issuers. err says which servers could not be asked, or is [ErrPinned]. linked says whether the named

@@ -12,7 +12,7 @@ import (
 // OldPusher returns the connection of the push credential that "rotate system" replaces. The channel closes with the connection, which shows that
 // the old key is no longer trusted. The results are nil if there is no connection, or if a killed run has already replaced the credential.
 func OldPusher(v *Servers) (*nats.Conn, chan struct{}, error) {
-	if v.Home.Pusher == nil {
+	if v.Primary.Pusher == nil {
 		return nil, nil, nil
 	}
 	path, err := SystemCreds(v.Dir, v.contract, contract.RolePushClaims)
@@ -27,7 +27,7 @@ func OldPusher(v *Servers) (*nats.Conn, chan struct{}, error) {
 	if err != nil || used.Issuer == next {
 		return nil, nil, err
 	}
-	old, closed := v.Home.Pusher, make(chan struct{})
+	old, closed := v.Primary.Pusher, make(chan struct{})
 	old.SetClosedHandler(func(*nats.Conn) { close(closed) })
 	return old, closed, nil
 }

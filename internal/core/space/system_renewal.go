@@ -221,7 +221,7 @@ func (d *Dialer) SystemCreds(path string) (*nats.Conn, error) {
 	case refused && !d.Dir.Guest() && !r.req.PlanOnly && r.broker == nil && r.run(true) == nil:
 		return d.systemFile(path)
 	case refused && r.broker == nil:
-		return nil, LostKey(d.Dir, d.url, err)
+		return nil, ExplainRefusedLogin(d.Dir, d.url, err)
 	case errors.Is(err, connect.ErrExpired):
 		return nil, ExpiredSystem(err, d.Dir.Path())
 	}

@@ -47,7 +47,7 @@ func Adopt(s *space.Space) (*space.Change, error) {
 			Diff: []string{"gets this directory's permissions, and keeps all revocations"}}
 		newest, _ := s.Dir.Newest(a, serverJWTs, s.Env.Now())
 		for _, key := range sorted.Keys(a.Claims.SigningKeys) {
-			if newest != "" && !keydir.SignedBy(newest, key) {
+			if newest != "" && !keydir.ListsSigningKey(newest, key) {
 				removedKeys = append(removedKeys, key)
 				action.Diff = append(action.Diff, "signing key "+key+" stays removed")
 			}

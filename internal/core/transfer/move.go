@@ -13,7 +13,7 @@ import (
 )
 
 // ServerNames returns the names of the broker's servers, by id.
-func ServerNames(s *space.Space) map[string]string { return s.Servers.Home.Servers }
+func ServerNames(s *space.Space) map[string]string { return s.Servers.Primary.Servers }
 
 // FitsOn runs the checks of [Import] against the destination of a move, before a backup exists. It returns the destination's [ServerNames]. It
 // changes nothing, and works after s is closed.

@@ -133,5 +133,5 @@ func (i *importer) connect() error {
 	}
 	s, servers := i.space, &i.space.Servers
 	check := func() error { return s.Check(condition.Restore) }
-	return target.InTurn(s.Start, i.checkEmbedded, s.CheckFitness, check, servers.CheckAccess, servers.LinkAll, servers.Missed)
+	return target.InTurn(s.Start, i.checkEmbedded, s.CheckFitness, check, servers.CheckAccess, servers.LinkAll, servers.CheckAllReached)
 }

@@ -264,7 +264,7 @@ func (i *importer) checkPushes() error {
 	if _, err := servers.JWTsOf(i.space.Dir.SystemAccount()); err != nil {
 		return err
 	}
-	if servers.Home.TakesNoPush() {
+	if servers.Primary.TakesNoPush() {
 		return exit.Refused(errors.New("no server has a resolver of type full, so the space could not be shut and opened"),
 			"run the servers with the resolver of cotalctl broker config")
 	}
@@ -274,7 +274,7 @@ func (i *importer) checkPushes() error {
 			return exit.Refused(fmt.Errorf("account %s has %d bytes, but the servers take only %d", claims[id].Name, size, servers.MaxPayload()),
 				"raise max_payload")
 		}
-		if err := servers.Home.CheckTrusts(claims[id].Subject, i.space.Dir.SignerKey()); err != nil {
+		if err := servers.Primary.CheckTrusts(claims[id].Subject, i.space.Dir.SignerKey()); err != nil {
 			return servers.WithRemedy(err)
 		}
 	}

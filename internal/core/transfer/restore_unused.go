@@ -94,7 +94,7 @@ func (i *importer) lacksSigningKey() (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if slices.ContainsFunc(serverJWTs, func(token string) bool { return !keydir.SignedBy(token, a.Signing) }) {
+		if slices.ContainsFunc(serverJWTs, func(token string) bool { return !keydir.ListsSigningKey(token, a.Signing) }) {
 			return i.space.Servers.External(), nil
 		}
 	}

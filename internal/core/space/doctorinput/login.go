@@ -132,7 +132,7 @@ func (l Login) Dial(ctx context.Context, ct *contract.Contract) (*nats.Conn, err
 	err = connect.NotConnected("server "+connect.Redacted(servers.URLs), err, connectBytes+len(ClientName), margin)
 	if l.OfDirectory() {
 		d, _ := record.OpenIfMade(l.Dir)
-		err = space.LostKey(d, servers.URLs, err)
+		err = space.ExplainRefusedLogin(d, servers.URLs, err)
 	}
 	return nil, err
 }
