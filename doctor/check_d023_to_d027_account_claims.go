@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/jwtsize"
@@ -110,8 +111,12 @@ func judgeSigners(j *judging) []Result {
 			if a.Claims == nil {
 				return "no JWT", Skip, "see " + idAccountJWT
 			}
-			if unknown := compare(a.Claims, c.want, c.now).signers; len(unknown) > 0 {
-				return c.verdict(idSigners, a, unknown, "this key can sign any user: find out who added it, and remove it with "+j.revocation(unknown))
+			if differing := compare(a.Claims, c.want, c.now).signers; len(differing) > 0 {
+				hint := j.hintPush() // revoking a key of the directory would lock its users out
+				if unknown := slice.Filter(differing, func(line string) bool { return !strings.HasPrefix(line, otherScope) }); len(unknown) > 0 {
+					hint = "this key can sign any user: find out who added it, and remove it with " + j.revocation(unknown)
+				}
+				return c.verdict(idSigners, a, differing, hint)
 			}
 			var lost []string
 			seedless := map[string]bool{}

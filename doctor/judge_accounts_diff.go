@@ -94,7 +94,7 @@ func (d *difference) keys(got, want *Claims) {
 		case !named:
 			d.signers = append(d.signers, "signing key "+s.Key)
 		case scope != s.Scope:
-			d.signers = append(d.signers, "a different scope for signing key "+s.Key)
+			d.signers = append(d.signers, otherScope+s.Key)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(scopes)) {
@@ -190,3 +190,6 @@ func (d difference) lines() []string {
 	}
 	return out
 }
+
+// otherScope begins the difference for a signing key that both JWTs have, with other permissions.
+const otherScope = "a different scope for signing key "

@@ -96,7 +96,7 @@ var table = [Count]row{
 	FollowsBackup:       {"- W - - - - - - - - - A - -", "follows-backup"},
 	RevocationsToRepeat: {"- - - - - - - - - - - - W W", "revocations-to-repeat"},
 	SystemCredsDue:      {"- - - - - - - - - - - - - -", "system-credentials-due"},
-	Relocated:           {"W F W W F F F F W W W A W W", "relocated"},
+	Relocated:           {"W F W W F F F F W W W A - W", "relocated"},
 }
 
 // String returns the condition's name.

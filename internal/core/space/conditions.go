@@ -19,7 +19,8 @@ import (
 func (s *Space) Facts() condition.Facts {
 	v := &s.Servers
 	f := condition.Facts{Dir: s.Dir, Now: s.Env.Now(), PlanOnly: s.Request.PlanOnly, Resumes: s.Request.Away, Reaches: v.reach(),
-		Compared: v.compared, Superseded: v.Result.Superseded, Serving: func() bool { return s.Dir.Serving(s.Env.Context) != nil }}
+		InSync: v.inSync, Compared: v.compared,
+		Superseded: v.Result.Superseded, Serving: func() bool { return s.Dir.Serving(s.Env.Context) != nil }}
 	if rec := s.Recorded; rec.Contract != "" {
 		if s.Info.Contract != "" { // the command may end a condition by what it asks for
 			rec.Contract = s.Info.Contract
@@ -87,20 +88,29 @@ func (s *Space) CompareRevisions(allSpaces bool) error {
 	}
 	all, _ := read()
 	var superseded error
+	inSync := keydir.NotPushedFlag.IsSet(s.Dir, s.Name) // only that condition asks
 	for _, a := range all {
 		onServers, err := s.Servers.JWTsOf(a.Public)
 		if err != nil {
 			return err
 		}
+		inSync = inSync && !slices.ContainsFunc(onServers, func(token string) bool { return differs(a, token) })
 		superseded = cmp.Or(superseded, s.Dir.CheckCurrent(a, onServers))
 	}
 	s.Servers.noteComparison(superseded)
+	s.Servers.inSync = inSync && s.Servers.compared
 	return superseded
+}
+
+// differs reports whether a server's JWT has other claims than the directory's account.
+func differs(a *keydir.Account, serverJWT string) bool {
+	diff, err := a.DiffAccount(serverJWT)
+	return err != nil || len(diff) > 0
 }
 
 // noteComparison leaves the result of a comparison with running servers to later commands, which may ask no server.
 func (v *Servers) noteComparison(superseded error) {
-	v.compared = v.External()
+	v.compared = v.External() && (superseded != nil || reachesRecorded(v))
 	if v.compared && !v.Req.PlanOnly && v.space != "" {
 		keydir.SupersededFlag.Set(v.Dir, v.space, superseded != nil)
 	}
@@ -109,13 +119,23 @@ func (v *Servers) noteComparison(superseded error) {
 // NotePushed clears the space's flag of an unconfirmed change, unless the push has missed a server.
 func (v *Servers) NotePushed() {
 	complete := v.Result.Lost == nil && v.Result.Superseded == nil && !v.writer.PushOnly && !v.NoServer
-	if v.Broker != nil {
-		recorded, err := v.Dir.Servers()
-		complete = complete && err == nil && len(recorded) == 0
-	}
-	if complete && v.space != "" {
+	if complete && v.space != "" && reachesRecorded(v) {
 		keydir.NotPushedFlag.Set(v.Dir, v.space, false)
 	}
+}
+
+// reachesRecorded is false if the command has only the directory's own broker, although earlier runs have used other servers. That broker
+// has loaded the directory's accounts, so it says nothing about those servers.
+func reachesRecorded(v *Servers) bool {
+	if v.Broker == nil && v.own == nil {
+		return true
+	}
+	recorded, err := v.Dir.Servers()
+	return err == nil && !slices.ContainsFunc(recorded, func(k keydir.Server) bool {
+		mayBeOwn := v.own != nil && k.By != keydir.ByFlag // broker config may have configured the server on the directory
+		reached := v.Set != nil && v.Set.Greets(k.Address)
+		return !mayBeOwn && !reached
+	})
 }
 
 // reach says which broker the command goes to. A stock server on the directory counts as a single one only if a connection has shown that.

@@ -38,6 +38,7 @@ type Servers struct {
 
 	own      *keydir.Running     // the broker that runs on the directory, if the command uses that broker
 	compared bool                // see [condition.Facts]
+	inSync   bool                // see [condition.Facts]
 	searched bool                // Servers.search has looked for the other brokers
 	said     []string            // the texts that [Servers.Say] has printed
 	Fitness  *Fitness            // nil if the doctor did not run

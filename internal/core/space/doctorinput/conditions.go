@@ -47,6 +47,18 @@ func (r *Rounds) addConditions(ctx context.Context, report *doctor.Report) {
 	}
 	for _, f := range r.Conditions(evidence) {
 		report.Conditions = append(report.Conditions, doctor.Condition{Name: f.Condition.String(), Text: f.Err.Error(), Remedy: f.Remedy})
+		if f.Condition == condition.Superseded || f.Condition == condition.Migrating {
+			replacePushHints(report, f)
+		}
+	}
+}
+
+// replacePushHints gives the failed checks of the accounts' JWTs the remedy of a condition in which no command pushes them.
+func replacePushHints(report *doctor.Report, f condition.Finding) {
+	for i, c := range report.Checks {
+		if c.Status == doctor.Fail && c.ID >= "D021" && c.ID <= "D025" {
+			report.Checks[i].Hint = f.Remedy
+		}
 	}
 }
 
