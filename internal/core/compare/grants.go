@@ -37,7 +37,7 @@ func Grants(a, b []compile.Grant) (gains []Gain) {
 	return gains
 }
 
-// plainlyWithin is a quick test for the usual case, in which b lacks only plain allows of a, and has all its denies and queue entries.
+// plainlyWithin is a quick test that b gives no more than a: b adds no allow, and keeps every deny and every queue entry of a.
 func plainlyWithin(b, a []compile.Grant) bool {
 	type entry struct {
 		subject.Entry
@@ -52,7 +52,8 @@ func plainlyWithin(b, a []compile.Grant) bool {
 	return !slices.ContainsFunc(b, addsAllow) && !slices.ContainsFunc(a, liftsLimit)
 }
 
-// permissionsOf returns the grants as a credential carries them, with the denies that close a final "*".
+// permissionsOf returns the grants as a credential carries them, with the closing denies. A server lets a subscribe allow of foo.* admit
+// deeper subjects too, so the compiler closes it with a deny of foo.*.>.
 func permissionsOf(grants []compile.Grant) *subject.Permissions {
 	closed, _ := compile.Close(grants) // the compiler reports an entry that cannot be closed, which then counts as open
 	p := &subject.Permissions{}
@@ -76,7 +77,8 @@ func dirOf(g compile.Grant) subject.Dir {
 	return subject.Sub
 }
 
-// gainsOf explains an allow's part of the excesses by the grants of a. It returns at most one gain for each deny, and one without a deny.
+// gainsOf returns the gains of one allow of B. near has the excesses that overlap it: the subjects that only B reaches. gainsOf returns one gain
+// for each deny of a that withholds some of these subjects, and one gain without a deny if a never allowed some of them.
 func gainsOf(allow compile.Grant, near []Excess, a []compile.Grant) (gains []Gain) {
 	for _, e := range near {
 		part, reaches := e.part(allow, allow.Entry.Pattern)
@@ -93,7 +95,7 @@ func gainsOf(allow compile.Grant, near []Excess, a []compile.Grant) (gains []Gai
 			}
 		}
 		wasAllowed := subject.CoveredBy(part, slices.Concat(e.Except, allowed))
-		if wasAllowed && subject.CoveredBy(part, slices.Concat(e.Except, denied)) {
+		if wasAllowed && subject.CoveredBy(part, slices.Concat(e.Except, denied)) { // the denies above explain all of it
 			continue
 		}
 		var deny *compile.Grant
@@ -108,7 +110,7 @@ func gainsOf(allow compile.Grant, near []Excess, a []compile.Grant) (gains []Gai
 // denyOfSubscription returns a deny of a that withholds a part of the excess without matching it, or nil. The server checks the text of a
 // subscription, so a deny of "*" also refuses a subscription to ">".
 func (e Excess) denyOfSubscription(part subject.Pattern, a []compile.Grant) *compile.Grant {
-	var kept []compile.Grant
+	var kept []compile.Grant // take away the subscribe denies, last first, until a reaches the part
 	for i := len(a) - 1; i >= 0; i-- {
 		if !a[i].Deny || dirOf(a[i]) != subject.Sub {
 			kept = append(kept, a[i])
@@ -131,7 +133,7 @@ func addGain(gains []Gain, g Gain) []Gain {
 
 // part returns the subjects of the excess that lie in a pattern and that a grant applies to, and whether there are any.
 func (e Excess) part(g compile.Grant, within subject.Pattern) (subject.Pattern, bool) {
-	inQueue := g.Entry.Queue == "" || e.Queue != "" && subject.Pattern(g.Entry.Queue).Matches(e.WitnessQueue)
+	inQueue := g.Entry.Queue == "" || (e.Queue != "" && subject.Pattern(g.Entry.Queue).Matches(e.WitnessQueue))
 	if dirOf(g) != e.Dir || !inQueue {
 		return "", false
 	}

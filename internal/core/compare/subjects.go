@@ -32,7 +32,7 @@ func (r region) without(more ...subject.Pattern) []region {
 // within returns the part of the region that matches p, if there is one.
 func (r region) within(p subject.Pattern) []region {
 	if both, ok := subject.Intersect(p, r.pattern); ok {
-		return region{both, r.except}.without()
+		return region{both, r.except}.without() // trims the exceptions to the narrower pattern
 	}
 	return nil
 }
@@ -42,7 +42,7 @@ func subtract(from []region, allow, deny []subject.Pattern) (rest []region) {
 	allows := subject.TableOf(allow)
 	denies := subject.TableOf(deny)
 	for _, r := range from {
-		if allows.Covering(r.pattern) == nil {
+		if allows.Covering(r.pattern) == nil { // keep what no allow matches
 			near := allows.Overlapping(r.pattern)
 			if len(near) == 0 {
 				rest = append(rest, r)
@@ -50,7 +50,7 @@ func subtract(from []region, allow, deny []subject.Pattern) (rest []region) {
 			}
 			rest = append(rest, r.without(near...)...)
 		}
-		for _, p := range denies.Overlapping(r.pattern) {
+		for _, p := range denies.Overlapping(r.pattern) { // and keep what is denied
 			rest = append(rest, r.within(p)...)
 		}
 	}
@@ -61,14 +61,17 @@ func subtract(from []region, allow, deny []subject.Pattern) (rest []region) {
 func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny []subject.Pattern) {
 	list := p.List(dir)
 	applies := func(e subject.Entry) bool {
-		return dir == subject.Pub || e.Queue == "" || queue != "" && subject.Pattern(e.Queue).Matches(queue)
+		if dir == subject.Pub || e.Queue == "" {
+			return true
+		}
+		return queue != "" && subject.Pattern(e.Queue).Matches(queue)
 	}
 	for _, e := range list.Deny {
 		if applies(e) {
 			deny = append(deny, e.Pattern)
 		}
 	}
-	if list.Open() {
+	if list.Open() { // no allow list restricts it
 		return []subject.Pattern{">"}, deny
 	}
 	refusePlain := slices.Clone(deny) // if an entry with a queue matches a subject, entries without one admit no queue group
@@ -95,7 +98,7 @@ func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny [
 // widestSubscription returns the broadest subscription that an entry allows, if any. The server checks a subscription as literal text, so
 // it accepts a wildcard wherever it accepts a token that no list names. The shortest accepted subject is the broadest.
 func widestSubscription(entry subject.Pattern, refused []subject.Pattern) []subject.Pattern {
-	text, ok := subject.WitnessOutside(entry, refused)
+	text, ok := subject.WitnessOutside(entry, refused) // the shortest subject that entry matches and refused does not
 	if !ok {
 		return nil
 	}
@@ -114,7 +117,8 @@ var ErrTooComplex = errors.New("its wildcards overlap in too many ways to compar
 
 // queueClasses splits all queue names into regions, so that no entry distinguishes two names of one region. The most general comes first.
 func queueClasses(sets []*subject.Permissions) ([]region, error) {
-	classes, seen := []region{{">", []subject.Pattern{"_sys_"}}}, map[string]bool{"": true} // the server keeps _sys_ for itself
+	classes := []region{{pattern: ">", except: []subject.Pattern{"_sys_"}}} // the server keeps _sys_ for itself
+	seen := map[string]bool{"": true}                                       // an entry without a queue splits nothing
 	for _, p := range sets {
 		for _, e := range slices.Concat(p.Sub.Allow, p.Sub.Deny) {
 			if seen[e.Queue] {
@@ -154,6 +158,7 @@ func Subjects(old, next []*subject.Permissions) ([]Excess, error) {
 // excesses is [Subjects] with an entry for each class of queue groups, even if another entry contains it.
 func excesses(old, next []*subject.Permissions) (all []Excess, err error) {
 	classes, err := queueClasses(slices.Concat(old, next))
+	// Compare each way to use a subject: publish, subscribe, and subscribe in each class of queue groups. One name stands for its class.
 	ways := []Excess{{Dir: subject.Pub}, {Dir: subject.Sub}}
 	for _, c := range classes {
 		name, _ := subject.WitnessOutside(c.pattern, c.except)
@@ -162,7 +167,7 @@ func excesses(old, next []*subject.Permissions) (all []Excess, err error) {
 	for _, e := range ways {
 		var reserved []subject.Pattern
 		if e.Dir == subject.Pub {
-			reserved = []subject.Pattern{"_GR_.>", "$GR.>"}
+			reserved = []subject.Pattern{"_GR_.>", "$GR.>"} // replies over gateways, which a server refuses from every client
 		}
 		regions, ok := onlyIn(next, old, e.Dir, e.WitnessQueue)
 		if !ok {
@@ -203,6 +208,7 @@ func widest(all []Excess) (out []Excess) {
 	return out
 }
 
+// onlyIn returns the subjects that one of these reaches and none of the others does. ok is false if that takes too many regions.
 func onlyIn(these, others []*subject.Permissions, dir subject.Dir, queue string) (regions []region, ok bool) {
 	for _, p := range these {
 		allow, deny := reach(p, dir, queue)
@@ -223,6 +229,13 @@ func onlyIn(these, others []*subject.Permissions, dir subject.Dir, queue string)
 
 // partOf reports whether o already names all subjects of c, without a queue group or for the same groups.
 func (c Excess) partOf(o Excess) bool {
-	return c.Dir == o.Dir && (o.Queue == "" || c.Queue != "" && subject.Covers(o.Queue, c.Queue)) && o.Pattern.Matches(c.Witness) &&
-		len(subtract([]region{{c.Pattern, c.Except}}, []subject.Pattern{o.Pattern}, o.Except)) == 0
+	coversQueues := o.Queue == "" || (c.Queue != "" && subject.Covers(o.Queue, c.Queue))
+	if c.Dir != o.Dir || !coversQueues {
+		return false
+	}
+	if !o.Pattern.Matches(c.Witness) { // a quick test with one subject
+		return false
+	}
+	rest := subtract([]region{{c.Pattern, c.Except}}, []subject.Pattern{o.Pattern}, o.Except)
+	return len(rest) == 0
 }

@@ -70,7 +70,7 @@ func Describe(i keydir.Issued) string {
 	return strings.Join(append(append([]string{i.Profile}, tags...), "of user", i.User+",", until), " ")
 }
 
-// Logins describes credentials for the change log.
+// Logins describes credentials for the change log. It marks the newest credential of each listed user as Listed.
 func Logins(s record.Loaded, records []keydir.Issued) []apply.Login {
 	listed := listedUsers(s)
 	return slice.Map(records, func(i keydir.Issued) apply.Login {

@@ -41,7 +41,8 @@ func (o Overprivileged) String() string {
 // RevokeCommand returns the command that revokes the overprivileged credentials of a space.
 func RevokeCommand(space string) string { return "cotalctl revoke --outdated --space " + space }
 
-// OverprivilegedIn returns the credentials of a space that exceed the contract that the space was last provisioned with.
+// OverprivilegedIn returns the credentials of a space that exceed the contract that the space was last provisioned with. It returns none
+// if apply manages the space, or if the space has no stored version of its contract.
 func OverprivilegedIn(d *keydir.Dir, space string, now time.Time) ([]Overprivileged, error) {
 	rec, err := record.Read(d.Path(), space)
 	if err != nil {
@@ -65,11 +66,11 @@ func OverprivilegedIn(d *keydir.Dir, space string, now time.Time) ([]Overprivile
 // each credential of another version with both contracts. For a scoped key's users, which follow the contract, only the lifetime can differ.
 func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contract, version string, now time.Time) ([]Overprivileged, error) {
 	stored, err := keydir.ContractsOf(rec.Dir, rec.Space)
-	storedVersions, _ := source.ReadDir(keydir.ContractPath(rec.Dir, rec.Space, ""))
+	storedVersions, _ := source.ReadDir(keydir.ContractPath(rec.Dir, rec.Space, "")) // "" names the folder of all versions
 	if err != nil {
 		return nil, err
 	}
-	unchanged := len(storedVersions) == 1 && stored.Current == version
+	unchanged := len(storedVersions) == 1 && stored.Current == version // the space has never had another version
 	if unchanged && len(rec.Scoped) == 0 {
 		return nil, nil
 	}
@@ -87,7 +88,8 @@ func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contra
 		if i.Account == d.SystemAccount() { // all spaces share the system account, and mint issues none of its users
 			return false
 		}
-		return scoped(i) || !unchanged && cmp.Or(i.Contract, stored.First) != version
+		ofOtherVersion := !unchanged && cmp.Or(i.Contract, stored.First) != version // a record without a version is of the first one
+		return scoped(i) || ofOtherVersion
 	}))
 	if err == nil && next == nil && len(issued) > 0 {
 		next, err = record.ContractOf(record.AtVersion(rec, version))
@@ -96,7 +98,7 @@ func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contra
 		return nil, err
 	}
 	var found []Overprivileged
-	load := map[string]func() (*contract.Contract, error){}
+	load := map[string]func() (*contract.Contract, error){} // by version; loads each once
 	for _, i := range issued {
 		if scoped(i) {
 			if beyond := termsBeyond(next, next, i); len(beyond) > 0 {
@@ -112,7 +114,8 @@ func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contra
 		o := Overprivileged{Issued: i, Name: i.Profile, Lost: "the permissions of a version of the contract that cannot be read"}
 		if err == nil {
 			o.Name = PrintedName(earlier, i)
-			o.Lost = strings.TrimSuffix(strings.Join(append(termsBeyond(earlier, next, i), LostBy(earlier, next, rec, i)), ", "), ", ")
+			excess := append(termsBeyond(earlier, next, i), LostBy(earlier, next, rec, i))
+			o.Lost = strings.TrimSuffix(strings.Join(excess, ", "), ", ") // LostBy may return ""
 		}
 		if o.Lost != "" {
 			found = append(found, o)
@@ -127,7 +130,7 @@ func termsBeyond(earlier, next *contract.Contract, i keydir.Issued) (beyond []st
 		return nil
 	}
 	terms := contract.LoginTerms(earlier.Profiles[i.Profile])
-	terms.Lifetime = 0
+	terms.Lifetime = 0 // unlimited, unless the credential expires; its own lifetime counts, not the profile's
 	if i.Expires != credential.Never {
 		terms.Lifetime = time.Duration(i.Expires-i.IssuedAt) * time.Second
 	}
@@ -150,12 +153,12 @@ func LostBy(earlier, next *contract.Contract, rec record.Record, i keydir.Issued
 	if next.Profiles[i.Profile] == nil {
 		return "the removed profile " + i.Profile
 	}
-	inputs := []compile.Input{jwtplan.Fixed(keydir.ScopedKey{Params: i.Values}, rec.Space, nil)}
-	if i.Contract == "" {
+	inputs := []compile.Input{jwtplan.Fixed(keydir.ScopedKey{Params: i.Values}, rec.Space, nil)} // the recorded parameters
+	if i.Contract == "" {                                                                        // a record of an earlier release
 		inputs = slice.Map(compile.Samples(earlier, p, rec.Space, 0), func(s compile.Sample) compile.Input { return s.Input })
 	}
 	var lost []string
-	conditional := false
+	conditional := false // one of the named rows depends on the parameters
 	named := map[*contract.Row]bool{}
 	addRow := func(format string, g compile.Grant) {
 		if !named[g.Row] {

@@ -42,7 +42,7 @@ func Principals(d *keydir.Dir, c *contract.Contract, t *contract.Topology, space
 	slices.SortStableFunc(issued, func(a, b keydir.Issued) int { return cmp.Compare(a.IssuedAt, b.IssuedAt) })
 	byDurable := map[string]Principal{}
 	for _, i := range issued {
-		in := jwtplan.Fixed(keydir.ScopedKey{Params: i.Values}, space, nil)
+		in := jwtplan.Fixed(keydir.ScopedKey{Params: i.Values}, space, nil) // turns the recorded parameters into an input
 		in.UserKey = compile.PlaceholderKey
 		own, shared, err := provision.DurableNames(&provision.Space{Contract: c, Topology: t, Name: space}, record.Principal, in)
 		if err == nil && len(own) > 0 { // an error means that the contract no longer accepts the parameters; check D047 reports that

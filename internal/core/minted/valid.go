@@ -17,6 +17,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
+// In this file, a login is an [apply.Login]: the change log's description of a credential.
+
 // NamedLogin describes a credential for the change log, under its user's name.
 func NamedLogin(c *contract.Contract, i keydir.Issued) apply.Login {
 	login := changelog.LoginOf(i)
@@ -27,7 +29,7 @@ func NamedLogin(c *contract.Contract, i keydir.Issued) apply.Login {
 // MintedLogin is like [NamedLogin], and adds the account and the parameters. Earlier releases may have recorded the parameters only as tags.
 func MintedLogin(c *contract.Contract, i keydir.Issued) apply.Login {
 	login := NamedLogin(c, i)
-	login.Account = i.Placed
+	login.Account = i.Placed // the name that mint got with --account, or ""; i.Account is a public key
 	login.Values = i.Values
 	if i.Values == nil {
 		login.Values = map[string]any{}
@@ -50,7 +52,7 @@ func LoginsIn(dir, space string, c *contract.Contract, now time.Time) (_ []apply
 	if err != nil {
 		return nil, "", err
 	}
-	users, err := d.Roster(space)
+	users, err := d.Roster(space) // the listed users
 	if err != nil {
 		return nil, "", err
 	}
@@ -59,7 +61,8 @@ func LoginsIn(dir, space string, c *contract.Contract, now time.Time) (_ []apply
 	return slice.Map(records, func(i keydir.Issued) apply.Login { return MintedLogin(c, i) }), record.ContractID(rec), err
 }
 
-// StillValid returns the credentials that are not revoked and whose signing key is trusted. A revocation that waits to be applied also counts.
+// StillValid returns the credentials that are not revoked and whose signing key is trusted. It also leaves out a credential whose revocation
+// is saved in the space's folder, but is not in the account yet.
 func StillValid(d *keydir.Dir, space string, records []keydir.Issued) ([]keydir.Issued, error) {
 	if len(records) == 0 {
 		return nil, nil

@@ -83,10 +83,11 @@ func (b *Batch) Mint(r Request) (*Minted, error) {
 		}
 	}
 	if stagedFile, ok := files.Leftover(r.Out); ok && r.KeyFile == "" { // a killed run may have recorded this key
-		m := m
-		if m.seed, m.key, _ = credential.ReadUserKey(stagedFile); m.key != "" {
-			m.resumed = true
-			if out, err := m.mint(r); err == nil && b.isUnrevoked(m.key) {
+		retry := m // a copy: if the staged key cannot be used, m makes a new one
+		retry.seed, retry.key, _ = credential.ReadUserKey(stagedFile)
+		if retry.key != "" {
+			retry.resumed = true
+			if out, err := retry.mint(r); err == nil && b.isUnrevoked(retry.key) {
 				return out, nil
 			}
 		}
@@ -121,8 +122,12 @@ func (b *Batch) keepIfCurrent(r Request, existing *jwt.UserClaims) (*Minted, err
 		existing.Expires = existing.IssuedAt + int64(contract.Forever/time.Second)
 	}
 	records, err := b.records()
-	if err != nil || !records[recordKey{existing.Subject, existing.Expires}] || !hasTimeLeft(existing, b.opened.env.Now()) {
+	if err != nil {
 		return nil, err
+	}
+	onRecord := records[recordKey{existing.Subject, existing.Expires}]
+	if !onRecord || !hasTimeLeft(existing, b.opened.env.Now()) {
+		return nil, nil
 	}
 	if r.KeyFile == "" {
 		r.User = existing.Subject
@@ -141,10 +146,12 @@ func hasTimeLeft(c *jwt.UserClaims, now time.Time) bool {
 	return 3*(c.Expires-now.Unix()) >= c.Expires-c.IssuedAt
 }
 
-func sameGrant(a, b *jwt.UserClaims) bool {
-	return a.Subject == b.Subject && a.Issuer == b.Issuer && a.Name == b.Name &&
-		(a.Expires-a.IssuedAt == b.Expires-b.IssuedAt || b.Expires == 0 && mint.Unlimited(a.IssuedAt, a.Expires)) &&
-		reflect.DeepEqual(a.User, b.User)
+// sameGrant reports whether two credentials have the same user, signing key, lifetime and permissions.
+func sameGrant(existing, fresh *jwt.UserClaims) bool {
+	sameUser := existing.Subject == fresh.Subject && existing.Name == fresh.Name
+	neitherExpires := fresh.Expires == 0 && mint.Unlimited(existing.IssuedAt, existing.Expires)
+	sameLifetime := neitherExpires || existing.Expires-existing.IssuedAt == fresh.Expires-fresh.IssuedAt
+	return sameUser && existing.Issuer == fresh.Issuer && sameLifetime && reflect.DeepEqual(existing.User, fresh.User)
 }
 
 // Current reports whether a credential minted elsewhere needs no renewal. That is so if the current key signed it, it is not revoked, a third of its
@@ -152,8 +159,9 @@ func sameGrant(a, b *jwt.UserClaims) bool {
 func (b *Batch) Current(c *jwt.UserClaims, ttl time.Duration) (bool, error) {
 	accounts, err := b.opened.accounts()
 	acc := accounts[c.IssuerAccount]
-	return acc != nil && acc.Signing == c.Issuer && !acc.Claims.IsClaimRevoked(c) && hasTimeLeft(c, b.opened.env.Now()) &&
-		(ttl == 0 || c.Expires-c.IssuedAt == int64(ttl/time.Second)), err
+	valid := acc != nil && acc.Signing == c.Issuer && !acc.Claims.IsClaimRevoked(c)
+	sameLifetime := ttl == 0 || c.Expires-c.IssuedAt == int64(ttl/time.Second)
+	return valid && hasTimeLeft(c, b.opened.env.Now()) && sameLifetime, err
 }
 
 // Commit writes the files of the credentials, none of which may be Kept, and returns an error or nil for each. It first stages each seed in a
@@ -168,11 +176,12 @@ func (b *Batch) Commit(all []*Minted) []error {
 			list = append(list, files.File{Path: m.from.Out, Data: m.Text, Staged: true})
 		}
 	}
-	written := slices.Repeat([]error{b.record(staged)}, len(list))
-	if len(list) > 0 && written[0] == nil {
+	recordErr := b.record(staged)
+	written := slices.Repeat([]error{recordErr}, len(list)) // one result for each staged credential
+	if len(list) > 0 && recordErr == nil {
 		written = files.ReplaceAll(list)
 	}
-	for i := range errs {
+	for i := range errs { // give the staged credentials their results, in order
 		if errs[i] == nil {
 			errs[i], written = written[0], written[1:]
 		}
@@ -180,9 +189,10 @@ func (b *Batch) Commit(all []*Minted) []error {
 	return errs
 }
 
+// stage saves the user's seed in a temporary file next to the credential's file, where the next run finds it after a kill.
 func (m *Minted) stage() error {
 	switch {
-	case m.from.resumed:
+	case m.from.resumed: // the seed is staged already
 		return nil
 	case m.from.KeyFile != "": // the next run reads the seed from KeyFile again
 		return files.Stage(m.from.Out, nil)
@@ -191,6 +201,7 @@ func (m *Minted) stage() error {
 	return files.Stage(m.from.Out, seed)
 }
 
+// record records the credentials. For a key that a killed run had staged, it drops the record of that run, whose credential was never handed out.
 func (b *Batch) record(all []*Minted) error {
 	if len(all) == 0 {
 		return nil

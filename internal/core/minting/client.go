@@ -80,11 +80,13 @@ func (m *run) consumers(in compile.Input) ([]Consumer, error) {
 	for _, g := range grants {
 		_, call, _ := strings.Cut(string(g.Entry.Pattern), ".API.CONSUMER.")
 		tokens := strings.Split(call, ".") // verb, stream, consumer, filter
-		if g.Deny || g.Row.Short != "consume" || tokens[0] != "INFO" && tokens[0] != "CREATE" {
+		allowsConsume := !g.Deny && g.Row.Short == "consume"
+		namesConsumer := tokens[0] == "INFO" || tokens[0] == "CREATE"
+		if !allowsConsume || !namesConsumer {
 			continue
 		}
-		if id := tokens[1] + "/" + tokens[2]; !found[id].Create {
-			found[id] = Consumer{tokens[1], tokens[2], tokens[0] == "CREATE", strings.Join(tokens[3:], ".")}
+		if id := tokens[1] + "/" + tokens[2]; !found[id].Create { // a CREATE grant wins over an INFO grant, because it has the filter
+			found[id] = Consumer{Stream: tokens[1], Name: tokens[2], Create: tokens[0] == "CREATE", Filter: strings.Join(tokens[3:], ".")}
 		}
 	}
 	return sorted.Values(found), err
@@ -117,16 +119,18 @@ func (m *run) serverURLs() ([]string, error) {
 	if m.Server != "" {
 		return strings.Split(connect.Redacted(m.Server), ","), nil
 	}
-	if broker := m.dir.Announced(m.env.Context); broker != nil {
+	if broker := m.dir.Announced(m.env.Context); broker != nil { // it runs on the directory
 		return []string{broker.URL, broker.WebSocket}, nil
 	}
 	servers, err := m.dir.Servers()
 	var urls []string
 	for _, s := range servers {
 		host, port, errSplit := net.SplitHostPort(s.Address)
-		if errSplit != nil || host != "" && !net.ParseIP(host).IsUnspecified() && port != "-1" { // a wildcard host or port -1 cannot be dialed
-			urls = append(urls, s.Address)
+		wildcardHost := host == "" || net.ParseIP(host).IsUnspecified()
+		if errSplit == nil && (wildcardHost || port == "-1") { // such an address cannot be dialed
+			continue
 		}
+		urls = append(urls, s.Address)
 	}
 	return urls, err
 }

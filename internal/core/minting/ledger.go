@@ -20,13 +20,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
+// The ledger is the plane's list of all issued credentials. This file enters the credentials that cotalctl mint issues.
+
 // enterWait is how long a mint waits for the ledger.
 const enterWait = 10 * time.Second
 
 // OfHost reports whether i is a host credential: a credential that cotalctl mint still issues when the space has an authority plane.
 func OfHost(c *contract.Contract, i keydir.Issued) bool {
 	p := c.Profiles[i.Profile]
-	return p != nil && !record.Ledgered(p) && !record.OfInstance(p) && !ByPlane(i)
+	if p == nil {
+		return false
+	}
+	onlyPlaneIssues := record.Ledgered(p) || record.OfInstance(p) // the profile of a principal, or of an endpoint's instance
+	return !onlyPlaneIssues && !ByPlane(i)
 }
 
 // ByPlane reports whether the plane issued a credential. The plane tags each credential with the user's key.
@@ -52,7 +58,7 @@ func (m *run) enterInLedger(records []keydir.Issued) error {
 		return nil
 	}
 	reason := textfmt.Shorten(textfmt.Clean(err.Error()), 300)
-	if m.record.LedgerFirst && !m.Unledgered {
+	if m.record.LedgerFirst && !m.Unledgered { // LedgerFirst is unset only if an older release enabled the plane
 		return exit.Failed(fmt.Errorf("the credential is not issued, because it cannot be entered in the ledger of space %s: %s",
 			m.record.Space, reason), "start the plane; for a repair without it, run cotalctl mint --unledgered, which is logged")
 	}

@@ -47,7 +47,7 @@ type Request struct {
 	Timeout    time.Duration
 	Options    []nats.Option    // used to connect to Server
 	Fit        space.FitRequest // options for the doctor
-	Unledgered bool             // issue a host credential (see [OfHost]) even if the plane's ledger is unreachable
+	Unledgered bool             // issue the credential even if the plane cannot enter it in its ledger (see ledger.go)
 }
 
 // Minted is a credential that is recorded but not yet written to a file.
@@ -104,6 +104,7 @@ func Mint(env *space.Env, r Request) (*Minted, error) {
 	return m.mint(r)
 }
 
+// openRun opens a space, checks that it may sign credentials, and loads its contract.
 func openRun(env *space.Env, open func(string) (*keydir.Dir, error), dir, spaceName string) (m *run, err error) {
 	m = &run{Request: Request{Dir: dir}, env: env}
 	if m.dir, m.record, err = record.OpenWith(open, dir, spaceName); err != nil {
@@ -125,20 +126,24 @@ func openRun(env *space.Env, open func(string) (*keydir.Dir, error), dir, spaceN
 // mint validates a request and signs it. The receiver is a copy, so one opened space can serve many requests.
 func (m run) mint(r Request) (_ *Minted, err error) {
 	m.Request = r
-	if most := m.contract.Broker.MostGate(); r.Gate != nil && (*r.Gate <= 0 || *r.Gate > most) {
+	maxGate := m.contract.Broker.MostGate() // the largest JWT with which a client can still connect
+	if r.Gate != nil && (*r.Gate <= 0 || *r.Gate > maxGate) {
 		return nil, exit.Usage(fmt.Errorf("--gate must be 1 to %d, not %d: max_control_line is %d, less a margin of %d and %d bytes for the client",
-			most, *r.Gate, m.contract.Broker.MaxControlLine, m.contract.Broker.Margin, contract.ConnectOverhead),
+			maxGate, *r.Gate, m.contract.Broker.MaxControlLine, m.contract.Broker.Margin, contract.ConnectOverhead),
 			"a larger gate has no effect: the server would refuse such a credential")
 	}
 	if m.profile, err = record.FindProfile(m.contract, r.Profile); err != nil {
 		return nil, err
 	}
+	// If the space has a plane, only the plane issues the credentials of principals (Ledgered) and of endpoint instances.
 	if m.record.Plane && record.Ledgered(m.profile) {
 		return nil, record.OnlyByPlane(m.record.Space, m.profile, record.ActivateHint)
 	} else if m.record.Plane && record.OfInstance(m.profile) {
 		return nil, record.OnlyByPlane(m.record.Space, m.profile, "ask the plane: cotalctl endpoint add NAME -o FILE")
 	}
-	if p := *m.profile; r.MaxPayload > 0 && (p.MaxPayload <= 0 || r.MaxPayload < p.MaxPayload) {
+	belowProfile := m.profile.MaxPayload <= 0 || r.MaxPayload < m.profile.MaxPayload
+	if r.MaxPayload > 0 && belowProfile {
+		p := *m.profile // a copy, because other requests share the contract
 		p.MaxPayload = r.MaxPayload
 		m.profile = &p
 	}
@@ -192,7 +197,7 @@ func (m *run) mintUnscoped() (*Minted, error) {
 	}
 	out, err := m.finish(cred, issuer, nil, in, fitness)
 	if err == nil && m.Account == "" {
-		out.Others = compile.Accounts(m.contract, m.topology, m.profile)[1:]
+		out.Others = compile.Accounts(m.contract, m.topology, m.profile)[1:] // the first is the profile's own account
 	}
 	return out, err
 }
@@ -204,12 +209,13 @@ func (m *run) order(in compile.Input) credential.Order {
 		o.Gate = *m.Gate
 	}
 	if m.temporarySeed != nil {
-		o.Key, o.Seed, o.Sample = in.UserKey, m.temporarySeed, true
+		o.Key, o.Seed = in.UserKey, m.temporarySeed
+		o.Sample = true // the parameters may be generated, so one that grants nothing is no error
 	}
 	return o
 }
 
-// renews reports whether the user has had a credential before.
+// renews reports whether the user has had a credential before. It also returns true if the records cannot be read.
 func (m *run) renews() bool {
 	if m.replaces || m.earlier != nil {
 		return true
@@ -217,29 +223,29 @@ func (m *run) renews() bool {
 	if m.key == "" || m.resumed {
 		return false
 	}
-	issued, err := m.dir.Issued(m.record.Space, time.Time{})
+	issued, err := m.dir.Issued(m.record.Space, time.Time{}) // the zero time includes expired credentials
 	return err != nil || slices.ContainsFunc(issued, func(i keydir.Issued) bool { return i.User == m.key })
 }
 
-// runDoctor runs the doctor on the named servers, if there are any.
+// runDoctor runs the doctor on the named servers, if there are any. For a new user, the space's streams must be healthy too.
 func (m *run) runDoctor() (*space.Fitness, error) {
 	if m.Server == "" {
 		return nil, nil
 	}
 	r := m.Fit
 	r.Command = "mint " + m.profile.Name
-	var stores map[string]string
+	var accountKeys map[string]string // by name: the accounts whose streams are checked
 	if !m.renews() && len(m.contract.Resources) > 0 {
 		accounts, err := m.accounts()
 		if err != nil {
 			return nil, err
 		}
-		stores = map[string]string{}
+		accountKeys = map[string]string{}
 		for key, a := range accounts {
-			stores[cmp.Or(a.Account, m.topology.Accounts[0])] = key
+			accountKeys[cmp.Or(a.Account, m.topology.Accounts[0])] = key
 		}
 	}
-	return m.dialer().Fit(r, stores)
+	return m.dialer().Fit(r, accountKeys)
 }
 
 // finish records a credential before it is handed out. Without a record, the credential could not be revoked by its key, and a key rotation would
@@ -252,7 +258,7 @@ func (m *run) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.User
 	if err != nil {
 		return nil, err
 	}
-	if m.temporarySeed != nil {
+	if m.temporarySeed != nil { // the credential never leaves this process, so it is not recorded
 		return &Minted{Credential: cred, Text: text}, nil
 	}
 	if err := cmp.Or(fitness.CheckConnectSize(cred), m.checkTrusted(issuer)); err != nil {
@@ -291,6 +297,7 @@ func (m *run) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.User
 	return out, nil
 }
 
+// recordAll writes credentials to the space's logs and to its record of issued credentials. If the space has a plane, they also go into its ledger.
 func (m *run) recordAll(all ...*Minted) error {
 	var logged []keydir.LogEntry
 	var records []keydir.Issued
@@ -321,13 +328,17 @@ func (m *run) input() (compile.Input, error) {
 		return *m.params, nil
 	}
 	in, err := m.Input(m.profile, m.record.Space)
-	if err != nil || !m.contract.Policy || m.Scoped != "" {
+	if err != nil {
 		return in, err
+	}
+	if !m.contract.Policy || m.Scoped != "" { // only mintForPolicy may ask for the parameters twice
+		return in, nil
 	}
 	m.params = &in
 	var names, flags []string
 	for _, p := range m.profile.Params {
-		if _, given := in.Values[p.Name]; !given && !p.Optional && p.Default == nil {
+		required := !p.Optional && p.Default == nil
+		if _, given := in.Values[p.Name]; required && !given {
 			names = append(names, "{"+p.Name+"}")
 			flags = append(flags, "--set "+p.Name+"=VALUE")
 		}

@@ -39,7 +39,7 @@ func (minter *Minter) Mint(env *space.Env, r Request) (*Minted, error) {
 // racedWithApply reports whether a mint failed because apply was changing the space. After an error about a scoped key, it first waits for a running
 // apply to finish, because apply writes the accounts before the policy.
 func (m *run) racedWithApply(failure error) bool {
-	if m.policyDigest == "" {
+	if m.policyDigest == "" { // apply does not manage the space
 		return false
 	}
 	if errors.As(failure, &scopedKeyError{}) {
@@ -50,7 +50,11 @@ func (m *run) racedWithApply(failure error) bool {
 		defer release()
 	}
 	rec, err := record.ReadIn(m.dir, m.record.Dir, m.record.Space)
-	return err == nil && m.env.Context.Err() == nil && (record.Digest(record.Choice{}, rec) != m.policyDigest || !reflect.DeepEqual(rec, m.record))
+	if err != nil || m.env.Context.Err() != nil {
+		return false
+	}
+	policyChanged := record.Digest(record.Choice{}, rec) != m.policyDigest
+	return policyChanged || !reflect.DeepEqual(rec, m.record)
 }
 
 // BriefMinter mints short-lived credentials for use within this process. It signs like [Mint], scoped keys included, but writes nothing.
@@ -83,7 +87,11 @@ func (b *BriefMinter) Mint(profile, account string, in compile.Input, seed []byt
 	}
 	in.Values = maps.Clone(in.Values)
 	gate := m.contract.Broker.MostGate() // use the largest size limit, because sample parameters give larger JWTs than real values
-	m.Account, m.params, m.temporarySeed, m.Gate, m.TTL = account, &in, seed, &gate, min(space.BriefLifetime, m.profile.Lifetime.Default)
+	m.Gate = &gate
+	m.Account = account
+	m.params = &in
+	m.temporarySeed = seed
+	m.TTL = min(space.BriefLifetime, m.profile.Lifetime.Default)
 	minted, err := m.sign()
 	if err != nil {
 		return nil, err

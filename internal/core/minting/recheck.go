@@ -15,7 +15,8 @@ import (
 // revocation. Second, apply revokes an unscoped credential only if the credential is on record when apply makes its plan.
 func (m *run) recordIfStillAllowed(all []*Minted, write func() error) error {
 	reused := slices.ContainsFunc(all, func(one *Minted) bool { return one.record.KeyReused })
-	unscoped := m.policyDigest != "" && slices.ContainsFunc(all, func(one *Minted) bool { return !one.claims.HasEmptyPermissions() })
+	managedByApply := m.policyDigest != "" // the digest is taken only of a policy that apply has deployed
+	unscoped := managedByApply && slices.ContainsFunc(all, func(one *Minted) bool { return !one.claims.HasEmptyPermissions() })
 	if !reused && !unscoped {
 		return write()
 	}
@@ -24,7 +25,7 @@ func (m *run) recordIfStillAllowed(all []*Minted, write func() error) error {
 		return err
 	}
 	defer release()
-	if unscoped && m.policyDigest != record.Digest(record.Choice{}, m.record) {
+	if unscoped && m.policyDigest != record.Digest(record.Choice{}, m.record) { // the policy as it is stored now
 		return exit.Refused(fmt.Errorf("another version of policy %s was applied while this command ran; no credential was written", m.record.Space),
 			"run it again")
 	}
@@ -48,7 +49,7 @@ func (m *run) checkNoneRevoked(all []*Minted) error {
 	byKey[m.dir.SystemAccount()] = m.dir.System()
 	for _, one := range all {
 		for _, acc := range byKey {
-			if err := one.from.checkNotRevoked(acc); err != nil {
+			if err := one.from.checkNotRevoked(acc); err != nil { // one.from is the run that minted it, and has the user's key
 				return err
 			}
 		}

@@ -94,7 +94,7 @@ func Repair(env *space.Env, r RepairRequest) (*Repaired, error) {
 		return nil, err
 	}
 	defer signer.Wipe()
-	if order.Now, err = env.Minter().IssueTime(account.Revocations[jwt.All]); err != nil {
+	if order.Now, err = env.Minter().IssueTime(account.Revocations[jwt.All]); err != nil { // a time after the last revocation of all users
 		return nil, err
 	}
 	out := &Repaired{Space: rec.Space}
@@ -110,12 +110,14 @@ func Repair(env *space.Env, r RepairRequest) (*Repaired, error) {
 	if err := effect.Before(env.Context); err != nil {
 		return nil, err
 	}
-	if r.Kind != RepairStreams && !d.Guest() {
+	inSystemAccount := r.Kind != RepairStreams
+	externalOperator := d.Guest()             // the directory then cannot change the system account
+	if inSystemAccount && !externalOperator { // make the servers trust the signing key until the credential expires
 		if err := space.AdmitSystemUser(env, r.Request, out.Claims); err != nil {
 			return nil, err
 		}
 	}
-	nc, err := dialer.Dial(0, nats.UserCredentialBytes(out.Text))
+	nc, err := dialer.Dial(0, nats.UserCredentialBytes(out.Text)) // test the credential; the size 0 matters only for error messages
 	if err != nil {
 		return nil, err
 	}
@@ -192,12 +194,12 @@ func accountOnServers(dialer *space.Dialer, key string) (string, error) {
 		return "", connect.Explained("ask for account "+key, err)
 	}
 	account := snapshot.Accounts[0]
-	for _, stored := range account.Lookup.Copies {
+	for _, stored := range account.Lookup.Copies { // what the resolvers store
 		if stored.Claims != nil {
 			return cmp.Or(stored.Claims.Name, key), nil
 		}
 	}
-	for _, a := range account.Accountz.Answers {
+	for _, a := range account.Accountz.Answers { // what the servers have loaded
 		if a.Data != nil && a.Data.Claims != nil && !a.Data.Expired {
 			return cmp.Or(a.Data.Claims.Name, key), nil
 		}

@@ -57,6 +57,8 @@ type scopedKeyError struct{ error }
 
 func (e scopedKeyError) Unwrap() error { return e.error }
 
+// mintWithKey mints a credential that gets its permissions from the template of the scoped key k. It refuses if the template in the account
+// differs from the contract's.
 func (m *run) mintWithKey(k keydir.ScopedKey) (*Minted, error) {
 	fixed := jwtplan.Fixed(k, m.record.Space, nil)
 	template, err := space.Template(m.env, m.loaded(), m.profile, k)
@@ -91,7 +93,10 @@ func (m *run) mintWithKey(k keydir.ScopedKey) (*Minted, error) {
 		return nil, err
 	}
 	order := m.order(in)
-	order.Account, order.Template, order.After, order.Judge = k.Account, template, acc.Claims.Revocations[jwt.All], space.JudgeOf(m.env)
+	order.Account = k.Account
+	order.Template = template
+	order.After = acc.Claims.Revocations[jwt.All] // the credential must be newer than a revocation of all users
+	order.Judge = space.JudgeOf(m.env)            // caches the checks of the invariants
 	cred, err := m.env.Minter().Issue(order, issuer)
 	if err != nil {
 		return nil, err
@@ -101,7 +106,7 @@ func (m *run) mintWithKey(k keydir.ScopedKey) (*Minted, error) {
 
 // joinFixed adds the template's fixed parameters to the user's parameters in. The user may repeat a fixed value but not change it.
 func joinFixed(in, fixed compile.Input, t *compile.Template, name string) error {
-	for _, key := range t.Keys {
+	for _, key := range t.Keys { // the parameters that the template fills with the user's public key
 		if _, given := in.Values[key]; given {
 			return exit.Usage(fmt.Errorf("parameter %s cannot be set: a scoped credential uses its own public key for it", key),
 				"leave it out, or mint without --scoped")
@@ -114,7 +119,7 @@ func joinFixed(in, fixed compile.Input, t *compile.Template, name string) error 
 		}
 	}
 	maps.Copy(in.Values, fixed.Values)
-	maps.DeleteFunc(in.Values, func(_ string, v any) bool { return v == (problem.Null{}) })
+	maps.DeleteFunc(in.Values, func(_ string, v any) bool { return v == (problem.Null{}) }) // a parameter that is null counts as not given
 	return nil
 }
 

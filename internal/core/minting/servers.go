@@ -23,6 +23,7 @@ func (m *run) checkTrusted(issuer *mint.Issuer) error {
 		return nil
 	}
 	account := issuer.Account()
+	// Ask the servers only once for each account, however many credentials a batch mints.
 	read, _ := m.serverAnswers.LoadOrStore(account, sync.OnceValues(func() (serverAnswer, error) { return m.serverJWTs(account) }))
 	found, err := read.(func() (serverAnswer, error))()
 	if err != nil {
@@ -69,7 +70,7 @@ func (m *run) serverJWTs(account string) (found serverAnswer, err error) {
 			found.superseded = cmp.Or(found.superseded, m.dir.CheckCurrent(a, jwts[key]))
 		}
 	}
-	keydir.SupersededFlag.Set(m.dir, m.record.Space, found.superseded != nil)
+	keydir.SupersededFlag.Set(m.dir, m.record.Space, found.superseded != nil) // remember it for commands that ask no server
 	condition.Find(condition.Superseded, condition.Facts{Superseded: found.superseded}).Warn(m.env.Notes)
 	if !slices.ContainsFunc(found.jwts, func(token string) bool { return token != "" }) {
 		fmt.Fprintf(m.env.Notes, "cotalctl: warning: no server has the account yet, so the credential works only after "+

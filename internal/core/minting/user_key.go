@@ -36,7 +36,7 @@ func readUserKey(r Request) (u userKey, err error) {
 	return u, nil
 }
 
-// checkUserKey refuses a revoked key, because a newer JWT would admit that user again.
+// checkUserKey refuses a revoked key, because a newer JWT would admit that user again. It also refuses the key of a system credential.
 func (m *run) checkUserKey() error {
 	for _, name := range m.topology.Accounts {
 		acc, err := m.loaded().Account(name)

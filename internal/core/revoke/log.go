@@ -13,14 +13,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// logEntry returns the change log's entry for a revocation set. It reads the set, because a superseded directory leaves its accounts unchanged.
+// logEntry returns the change log's entry for a revocation set. It reads the set and not the accounts, which stay unchanged in a
+// superseded directory: one that another copy has overtaken on the servers.
 func logEntry(s *space.Space, set keydir.RevocationSet, records []keydir.Issued) changelog.Entry {
 	revoked := slice.Filter(records, set.Revokes)
 	entry := changelog.Entry{Origin: changelog.OriginOf(s.Env.Context, "revoke"), Event: changelog.Change, Ended: minted.Logins(s.Loaded, revoked)}
 	known := slice.Group(revoked, func(i keydir.Issued) string { return i.User })
 	usersByAccount := slice.Map(sorted.Values(set.Users), func(l jwt.RevocationList) []string { return sorted.Keys(l) })
 	for _, user := range sorted.Set(usersByAccount...) {
-		if known[user] == nil {
+		if known[user] == nil { // the key has no record, so the log gets only the key
 			entry.Ended = append(entry.Ended, apply.Login{Key: user})
 		}
 	}

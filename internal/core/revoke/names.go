@@ -21,16 +21,19 @@ func (r *resolver) contractRecordsOf(name string) ([]keydir.Issued, error) {
 		return name != "" && slices.Contains(minted.NamesOf(r.space.Contract, i), name)
 	})
 	names := minted.HolderNames(found)
-	unrecorded, err := r.space.Dir.Gap(r.space.Name)
+	unrecorded, err := r.space.Dir.Gap(r.space.Name) // the period whose records were lost, such as between a backup and its restore
 	if err != nil {
 		return nil, err
 	}
 	fromPlane := r.space.Info.Plane && slices.ContainsFunc(found, func(i keydir.Issued) bool {
 		forgotten := unrecorded.Open(r.space.Env.Now()) && unrecorded.Covers(i.IssuedAt) // the plane may not know this principal
-		return minted.TagOf(i, "credential") == i.User && !forgotten
+		hasPlaneTag := minted.TagOf(i, "credential") == i.User
+		return hasPlaneTag && !forgotten
 	})
+	lacksEndpoint := func(i keydir.Issued) bool { return minted.TagOf(i, "endpoint") == "" }
+	allOfEndpoint := !slices.ContainsFunc(found, lacksEndpoint)
 	switch {
-	case fromPlane && !slices.ContainsFunc(found, func(i keydir.Issued) bool { return minted.TagOf(i, "endpoint") == "" }):
+	case fromPlane && allOfEndpoint:
 		arg := show.Arg(minted.TagOf(found[0], "endpoint"))
 		return nil, exit.Usage(fmt.Errorf("endpoint %s gets its credentials from the plane", arg),
 			"to remove it: cotalctl endpoint remove "+arg+"; to replace its credentials: cotalctl endpoint takeover "+arg)
@@ -44,7 +47,7 @@ func (r *resolver) contractRecordsOf(name string) ([]keydir.Issued, error) {
 
 // unknownNameHint returns the hint for a name that is not on record.
 func (r *resolver) unknownNameHint(name string) string {
-	if errors.Is(r.space.CompareRevisions(false), keydir.ErrSuperseded) {
+	if errors.Is(r.space.CompareRevisions(thisSpaceOnly), keydir.ErrSuperseded) {
 		return "this copy of the directory is outdated: use the current one, or revoke the user's file"
 	}
 	if problems := condition.Read(r.space.Facts(), condition.RevokeByRecord, condition.FailAfter); len(problems) > 0 {
@@ -56,7 +59,7 @@ func (r *resolver) unknownNameHint(name string) string {
 // otherCommandHint returns a hint that names the right command for a user whom cotalctl revoke cannot handle.
 func (r *resolver) otherCommandHint(name string) string {
 	arg := show.Arg(name)
-	systemCreds, _ := r.space.Dir.ListCreds("") // without the list, the hint is only less exact
+	systemCreds, _ := r.space.Dir.ListCreds("") // "" lists the system credentials; without the list, the hint is only less exact
 	isSystem := slices.Contains(systemCreds, name) || name == "cotalctl-rescue"
 	switch {
 	case isSystem && r.space.Dir.Guest(): // the directory is under an external operator

@@ -35,13 +35,14 @@ func Overprivileged(s *space.Space) (*space.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	change.Missed = func() error {
+	change.Missed = func() error { // fails after the revocation if the records may be incomplete
 		return condition.FailureAfter(s.Facts(), condition.RevokeByRecord, "the outdated credentials on record are revoked")
 	}
 	return change, nil
 }
 
 // lockedOut names the user of each overprivileged credential, if that user has no other credential in the same account after the revocation.
+// It also names an anonymous user, who cannot be told from the others of its profile.
 func lockedOut(s *space.Space, all []minted.Overprivileged, set keydir.RevocationSet) (names []string) {
 	remaining := slices.DeleteFunc(minted.Valid(s.Loaded, s.Env.Now()), set.Revokes)
 	holders := minted.HoldersOf(s.Contract, remaining)

@@ -44,7 +44,8 @@ func planOf(s *space.Space, set keydir.RevocationSet) (*provision.Plan, error) {
 		inspected = append(inspected, acc)
 	}
 	if !s.Servers.NoServer {
-		callout, _ := space.InspectCallout(s, false) // the push reports the error, after the revocation
+		const adopt = false
+		callout, _ := space.InspectCallout(s, adopt) // the push reports the error, after the revocation
 		inspected = append(inspected, callout...)
 	}
 	system, err := s.EditSystem()
@@ -58,7 +59,8 @@ func planOf(s *space.Space, set keydir.RevocationSet) (*provision.Plan, error) {
 	return space.NewPlan(s.Name, append(actions, system.Actions...)...), nil
 }
 
-// inspect plans the change of one account. If the directory is superseded, or no server runs, the plan shows only the revocations.
+// inspect plans the change of one account. If no server runs, or the directory is superseded (another copy of it has changed the account on
+// the servers), the plan shows only the revocations.
 func inspect(s *space.Space, name string, set keydir.RevocationSet) (space.AccountState, error) {
 	a, serverJWTs, err := s.AccountWithServerJWTs(name)
 	if err != nil {
@@ -90,8 +92,10 @@ func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 		}
 		result, err := resolve()
 		entry = logEntry(s, result.set, result.records)
-		if s.Request.Detached { // this run may save only the revocation set, so the set carries the log entry
-			entry.Late = true
+		// A detached run leaves the directory's files alone, because a run elsewhere may be changing them. It saves only the revocation
+		// set. So the set carries the log entry, and a later run appends it to the log.
+		if s.Request.Detached {
+			entry.Late = true                  // marks an entry that a later run appends
 			line, _ := entry.Line(s.Env.Now()) // cannot fail: the entry has only strings and numbers
 			result.set.Log = string(line)
 		}
@@ -100,7 +104,7 @@ func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 	if err != nil {
 		return err
 	}
-	revokesAny := len(entry.Ended)+len(entry.Items) > 0
+	revokesAny := len(entry.Ended)+len(entry.Items) > 0 // revoked credentials, and removed signing keys
 	if revokesAny && !entry.Late {
 		changelog.Warn(s.Env.Notes, changelog.Append(record.Folder(s.Dir, s.Name), s.Env.Now(), entry))
 	}
@@ -108,7 +112,8 @@ func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 	if err := target.InTurn(servers.AwaitOwnBroker, servers.PushToLinked, servers.PushToRest, servers.NoteSilent); err != nil {
 		return err
 	}
-	notStored := servers.Result.Superseded != nil || servers.Result.SystemAhead && writer.RevokesInSystem()
+	systemNotStored := servers.Result.SystemAhead && writer.RevokesInSystem() // SystemAhead: the servers have a later system account
+	notStored := servers.Result.Superseded != nil || systemNotStored
 	if revokesAny && notStored {
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s is out of date, so only the servers have the revocation; "+
 			"the next run from the current copy records it\n", show.Path(s.Request.Dir))

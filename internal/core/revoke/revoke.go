@@ -25,7 +25,8 @@ import (
 // for all users. An empty account means every account that the user may be in.
 func User(s *space.Space, arg, account string) (*space.Change, error) {
 	r := &Revocation{User: arg}
-	change, err := Users(s, []*Revocation{r}, account, false)
+	const stop = false // no other user follows
+	change, err := Users(s, []*Revocation{r}, account, stop)
 	if err = cmp.Or(r.Err, err); err != nil {
 		return nil, err
 	}
@@ -86,6 +87,7 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 		set, err := revocationsOf(s, users, current.records, chosen, everywhere)
 		return resolved{set, current.records}, err
 	}
+	// The change is "unlogged" because storeAndPush writes the log entry itself.
 	return s.UnloggedChange(plan, func() error {
 		if err := storeAndPush(s, resolveAgain); err != nil {
 			return err
@@ -104,7 +106,7 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 func (r *Revocation) isIn(set keydir.RevocationSet) bool {
 	return slices.ContainsFunc(sorted.Values(set.Users), func(revoked jwt.RevocationList) bool {
 		hasKey := slices.ContainsFunc(r.target.users, func(user string) bool { return revoked[user] > 0 })
-		return hasKey || len(revoked) > 0 && r.User == jwt.All
+		return hasKey || (r.User == jwt.All && len(revoked) > 0)
 	})
 }
 
@@ -127,7 +129,7 @@ func warnOfRecords(s *space.Space) {
 	rules := []condition.Rule{condition.Warn}
 	if facts.PlanOnly {
 		rules = append(rules, condition.FailAfter)
-		if err := s.CompareRevisions(false); errors.Is(err, keydir.ErrSuperseded) { // the plan reports other errors
+		if err := s.CompareRevisions(thisSpaceOnly); errors.Is(err, keydir.ErrSuperseded) { // the plan reports other errors
 			facts.Superseded = err
 		}
 	}
@@ -137,19 +139,21 @@ func warnOfRecords(s *space.Space) {
 }
 
 // confirm fails if a user who was revoked by name may still log in, because a name covers only the keys that the directory knows. After a revocation
-// of all users in all accounts, confirm closes the unrecorded period.
+// of all users in all accounts, confirm closes the unrecorded period, because the credentials whose records were lost are now revoked too.
 func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	done := "the recorded credentials of " + r.User + " are revoked"
+	allRevoked := r.User == jwt.All && everywhere
 	switch {
-	case r.User == jwt.All && everywhere && s.Servers.Result.Superseded == nil && !s.Writer().PushOnly:
-		return space.EndUnrecordedPeriod(s, false)
+	case allRevoked && isStored(s):
+		const secretsToo = false
+		return space.EndUnrecordedPeriod(s, secretsToo)
 	case !r.target.named:
 		return nil
 	}
 	if err := condition.FailureAfter(s.Facts(), condition.RevokeByRecord, done); err != nil {
 		return err
 	}
-	left, err := minted.StillValid(s.Dir, s.Name, r.target.unsure)
+	left, err := minted.StillValid(s.Dir, s.Name, r.target.unsure) // credentials that may belong to the same user
 	left = slice.Filter(left, func(i keydir.Issued) bool { return !slices.Contains(r.target.users, i.User) })
 	if len(left) > 0 {
 		return exit.Refused(fmt.Errorf("%s, but the profile's tags have changed, and %s may be the same user", done, minted.Describe(left[0])),
@@ -157,6 +161,9 @@ func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	}
 	return err
 }
+
+// isStored reports whether the directory's accounts got the revocation. They do not if the directory is out of date, or if the run may only push.
+func isStored(s *space.Space) bool { return s.Servers.Result.Superseded == nil && !s.Writer().PushOnly }
 
 // usersElsewhere returns a function that fails for a key which only another space of the directory has on record: revoking it here has no effect.
 func usersElsewhere(s *space.Space, own []keydir.Issued) func(user string) error {
@@ -174,11 +181,15 @@ func usersElsewhere(s *space.Space, own []keydir.Issued) func(user string) error
 		return found
 	})
 	return func(user string) error {
-		if here[user] != nil || !nkeys.IsValidPublicUserKey(user) || cmp.Or(spaceOf()[user], s.Name) == s.Name {
+		if here[user] != nil || !nkeys.IsValidPublicUserKey(user) {
+			return nil
+		}
+		other := spaceOf()[user]
+		if other == "" || other == s.Name {
 			return nil
 		}
 		return exit.Refused(fmt.Errorf("user %s has a credential of space %s, which a revocation in space %s does not end",
-			user, spaceOf()[user], s.Name), "run it again with --space "+spaceOf()[user])
+			user, other, s.Name), "run it again with --space "+other)
 	}
 }
 
@@ -238,7 +249,8 @@ func SigningKey(s *space.Space, key, account string) (*space.Change, error) {
 func Credentials(s *space.Space, records []keydir.Issued) error {
 	t := revokeTarget{users: minted.Keys(records), given: records}
 	resolve := func() (resolved, error) {
-		set, err := revocationsOf(s, t, nil, s.Topology.Accounts, false)
+		const everywhere = false // matters only for "*"
+		set, err := revocationsOf(s, t, nil, s.Topology.Accounts, everywhere)
 		return resolved{set, records}, err
 	}
 	planned, err := resolve()

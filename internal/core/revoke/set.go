@@ -12,15 +12,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
+// thisSpaceOnly is the argument with which [space.Space.CompareRevisions] leaves out the other spaces of the directory.
+const thisSpaceOnly = false
+
 // revocationsOf returns the revocations that the target needs in the named accounts and in the system account. In the system account, a wildcard
 // would also revoke the directory's own credentials. So there "*" revokes each known user by key, and only if everywhere is set.
 func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, accounts []string, everywhere bool) (keydir.RevocationSet, error) {
 	set := keydir.RevocationSet{Users: map[string]jwt.RevocationList{}, Keys: t.users, Given: t.given}
-	unrecorded, err := s.Dir.Gap(s.Name)
+	unrecorded, err := s.Dir.Gap(s.Name) // the period whose records were lost, such as between a backup and its restore
 	if err == nil {
-		err = s.CompareRevisions(false)
+		err = s.CompareRevisions(thisSpaceOnly)
 	}
-	superseded := errors.Is(err, keydir.ErrSuperseded)
+	superseded := errors.Is(err, keydir.ErrSuperseded) // another copy of the directory has changed the accounts on the servers
 	if err != nil && !superseded {
 		return set, err
 	}
@@ -28,7 +31,8 @@ func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, acco
 	byUser := slice.Group(known, func(i keydir.Issued) string { return i.User })
 	byUser[jwt.All] = known
 	add := func(acc *keydir.Account, user string) {
-		if at, needed := revocationIn(s, acc, user, byUser[user], superseded || unrecorded.Open(s.Env.Now())); needed {
+		incomplete := superseded || unrecorded.Open(s.Env.Now()) // a valid credential may be missing from the records
+		if at, needed := revocationIn(s, acc, user, byUser[user], incomplete); needed {
 			if set.Users[acc.Public] == nil {
 				set.Users[acc.Public] = jwt.RevocationList{}
 			}

@@ -134,7 +134,8 @@ func (r *resolver) byNameOrID(name string) (revokeTarget, error) {
 	named, err := r.byName(name)
 	profile, _, _ := strings.Cut(name, ".")
 	encoded := cmp.Or(subject.NameOfID(name, profile+".", ""), name)
-	if err != nil || !r.space.Contract.Policy || encoded == name {
+	mayBeID := r.space.Contract.Policy && encoded != name // in a user's name, the special characters of an id are encoded
+	if err != nil || !mayBeID {
 		return named, err
 	}
 	byID, err := r.byName(encoded)
@@ -175,7 +176,7 @@ func (r *resolver) recordsOf(name string) ([]keydir.Issued, error) {
 	if !r.space.Contract.Policy {
 		return r.contractRecordsOf(name)
 	}
-	alias := name
+	alias := name // a listed user's alias is the name that mint would give the same parameters
 	for _, i := range r.named {
 		if i.Name == name && i.Alias != "" {
 			alias = i.Alias

@@ -27,7 +27,7 @@ func classifyCredentials(c *contract.Contract, records []keydir.Issued, revoked 
 	var fresh, old []keydir.Issued
 	for _, i := range records {
 		switch {
-		case i.Fetched || jwtplan.IsRevoked(revoked, i):
+		case i.Fetched || jwtplan.IsRevoked(revoked, i): // ignored
 		case i.Issuer == r.New:
 			fresh = append(fresh, i)
 		case i.Issuer == r.Old:

@@ -37,19 +37,20 @@ func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change
 		return nil, nil, err
 	}
 	s := space.NewSpace(env, req, space.ToReplaceOperator)
-	s.Name = ""
+	s.Name = "" // the operator belongs to the whole directory, not to one space
 	s.Dir = d
 	if err := s.Lock(); err != nil {
 		s.Close()
 		return nil, nil, err
 	}
 	s.Attach()
+	// The change stays empty if the root key goes offline for the first time. planRoot then adds the only step.
 	change := &space.Change{Plan: space.NewPlan(""), Reached: func() []string { return nil }, Apply: func() error { return nil }}
 	switch {
 	case rootFile == "" && d.RootOffline():
 		err = exit.Refused(errors.New("the root key is offline, and a rotation replaces it too"),
 			"name a file for the new one with --take-root FILE")
-	case rootFile == "" || !d.OneOperatorKey():
+	case rootFile == "" || !d.OneOperatorKey(): // OneOperatorKey: the root key signs the accounts itself
 		change, err = planOperator(s)
 	}
 	if err == nil && rootFile != "" {
@@ -85,8 +86,12 @@ func planRoot(s *space.Space, change *space.Change, file string) error {
 		}
 		defer root.Wipe()
 		seed, _ := root.Seed() // a new pair has one
-		return target.InTurn(func() error { return effect.Before(s.Env.Context) }, func() error { return files.Create(file, seed) }, rotate,
-			func() error { return s.Update(func(accounts.Locked) error { return s.Dir.SetRoot(root, s.Env.Now()) }) }, s.WriteConfig)
+		if err := effect.Before(s.Env.Context); err != nil {
+			return err
+		}
+		writeSeed := func() error { return files.Create(file, seed) } // first, so that the directory never has a root key whose seed is lost
+		setRoot := func() error { return s.Update(func(accounts.Locked) error { return s.Dir.SetRoot(root, s.Env.Now()) }) }
+		return target.InTurn(writeSeed, rotate, setRoot, s.WriteConfig)
 	}
 	return nil
 }
@@ -104,6 +109,8 @@ func checkRestartable(s *space.Space) error {
 	return s.Check(condition.ReplaceOperator)
 }
 
+// planOperator plans a new operator key, which signs every account again. The accounts keep the revocations that only the servers have. Unless
+// the request is offline, it refuses if another copy of the directory has changed an account on the servers.
 func planOperator(s *space.Space) (*space.Change, error) {
 	if err := checkRestartable(s); err != nil {
 		return nil, err

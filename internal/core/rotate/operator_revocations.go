@@ -22,7 +22,7 @@ func serverAccounts(s *space.Space, accounts []*keydir.Account) (tokens []string
 	if err != nil {
 		return nil, "", err
 	}
-	tokens = s.Dir.Resolved("", keys)
+	tokens = s.Dir.Resolved("", keys) // the JWTs in the resolver folder of the directory's own store
 	var read, unread []string
 	for _, server := range known {
 		if server.Store == "" { // the server uses the directory's own store, which was read above
@@ -62,7 +62,7 @@ func askServers(s *space.Space, keys []string) (tokens []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Attach()
+	s.Attach() // passes the contract on to s.Servers
 	defer s.Servers.Close()
 	if err := target.InTurn(s.Servers.Start, s.Servers.LinkAll, s.Servers.CheckAllReached); err != nil {
 		return nil, err

@@ -43,7 +43,8 @@ func newProbe(s *space.Space, k *keyRotation, public string) (*keyProbe, error) 
 		return p, err
 	}
 	agentKey, _ := keydir.AgentKey(s.Dir, public) // HasSeed has already read the key without an error
-	if agentKey != nil && public == k.rotation.Old && agentKey.Ready() != nil {
+	oldKeyInAgent := agentKey != nil && public == k.rotation.Old
+	if oldKeyInAgent && agentKey.Ready() != nil {
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: the ssh-agent lacks the old key %s, so no login tests its removal\n", agentKey.Fingerprint())
 		return p, nil
 	}

@@ -10,6 +10,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
+// The values of the argument dropOld of [planRotations].
+const (
+	keepOldKeys = false
+	dropOldKeys = true
+)
+
 // keyRotation is the state of one account's signing key rotation.
 type keyRotation struct {
 	name        string // the account's name in the topology
@@ -43,10 +49,13 @@ func keyAction(s *space.Space, k *keyRotation) provision.Action {
 
 // planRotations plans the account changes for the rotations that are in progress. With dropOld, the plan removes the old keys.
 func planRotations(s *space.Space, keys []*keyRotation, dropOld bool) (*space.AccountPlan, error) {
-	edit := space.AccountEdit{Rotations: map[string]*keydir.Rotation{}, DropOld: dropOld, Keep: true}
+	edit := space.AccountEdit{Rotations: map[string]*keydir.Rotation{}, DropOld: dropOld, Keep: true} // Keep: change no grant, limit or export
 	for _, k := range keys {
 		hasNewKey := k.hasBothKeys || k.oldRemoved
-		if k.rotation != nil && k.hasSeed && (hasNewKey || !dropOld) {
+		if dropOld && !hasNewKey { // the account would be left without a key
+			continue
+		}
+		if k.rotation != nil && k.hasSeed {
 			edit.Rotations[k.name] = k.rotation
 		}
 	}
@@ -77,7 +86,7 @@ func AddKey(s *space.Space, account string) (*space.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	accountPlan, err := planRotations(s, keys, false)
+	accountPlan, err := planRotations(s, keys, keepOldKeys)
 	if err != nil {
 		return nil, err
 	}
@@ -90,11 +99,11 @@ func AddKey(s *space.Space, account string) (*space.Change, error) {
 			if err != nil {
 				return nil, err
 			}
-			agentKey, err := agent.Reserve(keydir.ForSigning, keydir.SigningPurpose(k.account.Name))
+			agentKey, err := agent.Reserve(keydir.ForSigning, keydir.SigningPurpose(k.account.Name)) // nil if the key will not be in the ssh-agent
 			if err != nil {
 				return nil, err
 			}
-			for i := range actions {
+			for i := range actions { // so the account's plan line lacks the key: add it
 				if actions[i].Account == k.name && actions[i].Action != provision.Refuse {
 					actions[i].Action, actions[i].Diff = provision.Update, append(actions[i].Diff,
 						"signing_keys: a new one beside "+k.account.Signing+agentSuffix(agentKey))
@@ -118,7 +127,7 @@ func planAddition(s *space.Space, k *keyRotation) provision.Action {
 	case k.hasBothKeys:
 		act.Diff = []string{fmt.Sprintf("%s is trusted as well as %s: mint every credential again, then run this with --remove-old",
 			k.rotation.New, k.rotation.Old)}
-	case k.rotation == nil && k.account.PlainSigners() != 1:
+	case k.rotation == nil && k.account.PlainSigners() != 1: // PlainSigners counts the unscoped signing keys
 		act.Action = provision.Refuse
 		act.Reason = fmt.Sprintf("the account has %d signing keys and no record of which is the older: remove the others by hand",
 			k.account.PlainSigners())
@@ -144,7 +153,7 @@ func addKeys(s *space.Space, planned []*keyRotation, edit space.AccountEdit) err
 		}
 		keys = append(keys, &begun)
 	}
-	accountPlan, err := planRotations(s, keys, false)
+	accountPlan, err := planRotations(s, keys, keepOldKeys)
 	if err != nil {
 		return err
 	}

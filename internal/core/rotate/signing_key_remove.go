@@ -22,7 +22,7 @@ func RemoveOldKey(s *space.Space, account string, abandon bool, findDelivered fu
 	if err != nil {
 		return nil, err
 	}
-	accountPlan, err := planRotations(s, keys, true)
+	accountPlan, err := planRotations(s, keys, dropOldKeys)
 	if err != nil {
 		return nil, err
 	}
@@ -73,11 +73,12 @@ func planRemoval(s *space.Space, k *keyRotation, abandon bool) (provision.Action
 
 // listInvalidated adds to act the credentials that stop working without the old key. It refuses the action if a user has no other credential.
 func listInvalidated(s *space.Space, k *keyRotation, act *provision.Action, abandon bool) error {
-	records, err := credentialsOf(s, k.account, !abandon)
+	withConnected := !abandon // also ask the servers for the users who are connected
+	records, err := credentialsOf(s, k.account, withConnected)
 	if err != nil {
 		return err
 	}
-	complete, err := s.Dir.IssuedComplete(s.Name)
+	complete, err := s.Dir.IssuedComplete(s.Name) // false if the space has issued credentials that are not on record
 	if err != nil {
 		return err
 	}
@@ -125,7 +126,9 @@ func checkDelivered(s *space.Space, k *keyRotation, act *provision.Action, aband
 	for _, file := range delivered {
 		name := filepath.Base(file.Path)
 		isUserFile := listed[strings.TrimSuffix(name, filepath.Ext(name))] != nil // apply writes this file name, and clients read it
-		renewed[folderAndUser(file)] = renewed[folderAndUser(file)] || isUserFile && file.Issuer == k.rotation.New && works(file)
+		if isUserFile && file.Issuer == k.rotation.New && works(file) {
+			renewed[folderAndUser(file)] = true
+		}
 	}
 	for _, file := range delivered {
 		if works(file) && file.Issuer == k.rotation.Old {

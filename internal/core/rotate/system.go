@@ -26,7 +26,7 @@ func System(s *space.Space) (*space.Change, error) {
 	if err := record.RequireRole(s.Contract, contract.RolePushClaims); err != nil {
 		return nil, err
 	}
-	old, err := s.Dir.ListCreds("")
+	old, err := s.Dir.ListCreds("") // the names of the system credentials
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func systemProfilesOf(dir, spaceName string) (map[string]credential.Order, error
 
 // systemPlan lists the changes of a rotation. old names the files now in creds/.
 func systemPlan(s *space.Space, old []string, next map[string]credential.Order) (*provision.Plan, error) {
-	begun, err := s.Dir.SystemNext()
+	begun, err := s.Dir.SystemNext() // the new key of an interrupted rotation, or ""
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func systemPlan(s *space.Space, old []string, next map[string]credential.Order) 
 				provision.Action{Kind: provision.KindCredential, Name: name, Account: contract.SystemAccount, Action: provision.Create})
 		}
 	}
-	for _, role := range sorted.Keys(keydir.ScopesByRole(s.Dir.SystemClaims(), "")) {
+	for _, role := range sorted.Keys(keydir.ScopesByRole(s.Dir.SystemClaims(), "")) { // all scoped keys of the system account
 		consequence := "its users are disconnected: apply the policy and mint them again"
 		if role == space.AdminRole {
 			consequence = "cotalctl login needs it: run callout provision again"
@@ -126,14 +126,14 @@ func replaceSystemKey(s *space.Space, mintAll space.SystemMinter) error {
 	if err != nil {
 		return err
 	}
-	old, closed, err := space.OldPusher(&s.Servers)
+	old, closed, err := space.OldPusher(&s.Servers) // the connection of the old push credential; may be nil
 	if err != nil {
 		return err
 	}
-	if err := space.NewPusher(&s.Servers); err != nil {
+	if err := space.NewPusher(&s.Servers); err != nil { // tests the new push credential, and switches to it
 		return err
 	}
-	if err := s.Dir.AdoptSystem(); err != nil {
+	if err := s.Dir.AdoptSystem(); err != nil { // replaces the files in creds/
 		return err
 	}
 	if err := changeSystem(s, accounts.Locked.DropOldSystemKeys); err != nil {
@@ -145,7 +145,7 @@ func replaceSystemKey(s *space.Space, mintAll space.SystemMinter) error {
 			return err
 		}
 	}
-	return s.Dir.EndSystem()
+	return s.Dir.EndSystem() // removes the rotation's temporary files
 }
 
 // changeSystem edits the system account, pushes it, and returns once every server has the change.

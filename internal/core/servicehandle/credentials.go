@@ -17,7 +17,7 @@ func (r *Resident) HostCredentials() ([]keydir.Issued, error) {
 func (r *Resident) Unledgered() ([]keydir.Issued, error) {
 	return r.valid(func(i keydir.Issued) bool {
 		p := r.Contract.Profiles[i.Profile]
-		return p != nil && record.Ledgered(p) && !minting.ByPlane(i)
+		return p != nil && record.Ledgered(p) && !minting.ByPlane(i) // Ledgered: a principal's profile
 	})
 }
 

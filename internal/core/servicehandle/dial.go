@@ -36,7 +36,7 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 		}
 	}
 	signJWT := func() (string, error) {
-		if p != nil && p.Trust == contract.TrustSealed {
+		if p != nil && p.Trust == contract.TrustSealed { // its credential may exist only in memory, and never expires
 			return r.signSealed(context.WithoutCancel(ctx), p, public)
 		}
 		cred, _, err := r.sign(context.WithoutCancel(ctx), d, public)

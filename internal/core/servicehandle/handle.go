@@ -36,7 +36,7 @@ func Open(env *space.Env, req space.Request) (r *Resident, err error) {
 	if r.Dir, r.record, err = record.Open(req.Dir, req.Name); err != nil {
 		return nil, err
 	}
-	facts := condition.Facts{Dir: r.Dir, Spaces: []record.Record{r.record}, Resumes: req.Away}
+	facts := condition.Facts{Dir: r.Dir, Spaces: []record.Record{r.record}, Resumes: req.Away} // req.Away accepts a space that is migrating
 	if err := condition.Check(facts, condition.Sign, env.Notes); err != nil {
 		return nil, err
 	}
@@ -104,8 +104,12 @@ func (r *Resident) Edit(ctx context.Context, change func(*keydir.SpaceInfo) erro
 
 // Outdated reports whether the space has been provisioned with another contract since it was opened.
 func (r *Resident) Outdated() bool {
+	opened := record.VersionOr(r.version, r.record.Contract) // the version of a built-in contract is its name
 	stored, err := keydir.ContractsOf(r.record.Dir, r.Name)
-	if err != nil || stored.Current == "" || stored.Current == record.VersionOr(r.version, r.record.Contract) {
+	if err != nil || stored.Current == "" { // the current version is not known
+		return false
+	}
+	if stored.Current == opened {
 		return false
 	}
 	rec, err := record.ReadIn(r.Dir, r.record.Dir, r.Name) // provisioning writes the record last, so the record decides
@@ -113,5 +117,5 @@ func (r *Resident) Outdated() bool {
 		return false
 	}
 	version, err := record.StoredVersion(rec)
-	return err == nil && record.VersionOr(version, rec.Contract) != record.VersionOr(r.version, r.record.Contract)
+	return err == nil && record.VersionOr(version, rec.Contract) != opened
 }

@@ -16,18 +16,21 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
+// noExtraHint is the argument with which [space.Dialer.Doctor] adds nothing to the hints of its errors.
+const noExtraHint = ""
+
 // Fit runs the doctor's checks that must pass before minting. unfit describes the first check that a server fails. unsure says why a server could
 // not be checked.
 func (r *Resident) Fit(ctx context.Context, req space.FitRequest) (unfit, unsure error) {
 	if req.SkipDoctor != "" {
 		skipped, _ := r.dialer(ctx).AskDoctor(req, nil) // cannot fail when the doctor is skipped
-		return nil, skipped.Record()
+		return nil, skipped.Record()                    // logs that the doctor was skipped
 	}
-	floors, err := space.FloorsFor(r.Dir.Path(), r.Contract, r.Topology)
+	floors, err := space.FloorsFor(r.Dir.Path(), r.Contract, r.Topology) // what the contract requires of a server
 	if err != nil {
 		return nil, err
 	}
-	nc, err := r.dialer(ctx).Doctor("")
+	nc, err := r.dialer(ctx).Doctor(noExtraHint)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +42,7 @@ func (r *Resident) Fit(ctx context.Context, req space.FitRequest) (unfit, unsure
 	for _, c := range answers.Judge(floors).Checks {
 		problem := fmt.Errorf("%s %s on %s: %s (expected: %s)", c.ID, c.Title, *cmp.Or(c.Server, new("the cluster")), c.Got, c.Want)
 		switch {
-		case c.Status == doctor.Pass || !slices.Contains(space.GateChecks, c.ID):
+		case c.Status == doctor.Pass || !slices.Contains(space.GateChecks, c.ID): // passed, or not required for minting
 		case c.Status == doctor.Fail && c.ID != space.GateChecks[0]: // the first check fails if a server is missing, which counts as unsure
 			unfit = cmp.Or(unfit, problem)
 		default:
@@ -54,7 +57,7 @@ type Storage struct{ Total, Free int64 }
 
 // LeastStorage returns the smallest total and the smallest free storage among the named servers. It ignores servers that do not answer.
 func LeastStorage(ctx context.Context, r *Resident, servers []string) (Storage, error) {
-	nc, err := r.dialer(ctx).Doctor("")
+	nc, err := r.dialer(ctx).Doctor(noExtraHint)
 	if err != nil {
 		return Storage{}, err
 	}
@@ -91,7 +94,7 @@ func LeastStorage(ctx context.Context, r *Resident, servers []string) (Storage, 
 
 // CheckStorage calls [space.CheckStorage] on a connection that uses the directory's credential for the doctor.
 func (r *Resident) CheckStorage(ctx context.Context) error {
-	nc, err := r.dialer(ctx).Doctor("")
+	nc, err := r.dialer(ctx).Doctor(noExtraHint)
 	if err != nil {
 		return err
 	}

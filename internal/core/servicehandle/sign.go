@@ -32,6 +32,7 @@ type Duty struct {
 // PlaneMark tags a credential that the plane signs for its own use, if people can have credentials of the same profile.
 const PlaneMark = "cotalctl.plane:yes"
 
+// sign signs the credential that d describes, for the user with the given public key. If key is "", it generates a new user.
 func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credential, *mint.Issuer, error) {
 	p, err := record.FindProfile(r.Contract, d.Profile)
 	if err != nil {
@@ -73,12 +74,13 @@ func (r *Resident) Mint(ctx context.Context, d Duty) (*minting.Minted, error) {
 	signed := minting.Signed{Credential: cred, Issuer: issuer, Profile: profile, Input: in, Fetched: d.Fetched}
 	out, err := minting.Record(r.envWith(ctx), r.loaded(), signed)
 	if err == nil && d.Account == "" {
-		out.Others = compile.Accounts(r.Contract, r.Topology, profile)[1:]
+		out.Others = compile.Accounts(r.Contract, r.Topology, profile)[1:] // the first is the profile's own account
 	}
 	return out, err
 }
 
-// signSealed signs a JWT that never expires. Only [Resident.Dial] may call it, because Dial keeps the user's key only in memory.
+// signSealed signs a JWT that never expires, for a sealed profile: one whose credential must not be written to a file. Only [Resident.Dial] may
+// call it, because Dial keeps the user's key only in memory.
 func (r *Resident) signSealed(ctx context.Context, p *contract.Profile, user string) (string, error) {
 	name := r.Topology.Account(p.Name, p.Home)
 	key, account, err := r.Dir.SigningKey(r.Name, keydir.AccountID(r.Topology.Accounts, name))
@@ -93,12 +95,12 @@ func (r *Resident) signSealed(ctx context.Context, p *contract.Profile, user str
 		return "", err
 	}
 	order := credential.Order{Contract: r.Contract, Topology: r.Topology, Profile: p, Judge: space.JudgeOf(&r.env)}
-	sets, err := order.Granted(scope, []string{name})
+	sets, err := order.Granted(scope, []string{name}) // the permissions, as one set for each account
 	if err != nil {
 		return "", err
 	}
 	request := mint.Request{Set: sets[0], Profile: p, Name: p.Name, UserPublic: user}
-	if request.Now, err = r.envWith(ctx).Minter().IssueTime(account.Claims.Revocations[jwt.All]); err != nil {
+	if request.Now, err = r.envWith(ctx).Minter().IssueTime(account.Claims.Revocations[jwt.All]); err != nil { // after a revocation of "*"
 		return "", err
 	}
 	if request.Tags, err = scope.Tags(); err != nil {

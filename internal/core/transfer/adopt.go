@@ -16,7 +16,8 @@ import (
 )
 
 // Adopt plans to continue with a superseded directory, because the copy of it that last changed the accounts is lost. The change keeps the lost
-// copy's revocations, and brings back no signing key that the servers have dropped.
+// copy's revocations, and brings back no signing key that the servers have dropped. A directory is superseded if another copy of it has written
+// a later revision of an account to the servers. If that is not the case, the change only pushes the accounts.
 func Adopt(s *space.Space) (*space.Change, error) {
 	if !s.Provisioned() {
 		return nil, exit.Usage(fmt.Errorf("there is no space %s to adopt", s.Name), "leave --adopt out")
@@ -37,7 +38,7 @@ func Adopt(s *space.Space) (*space.Change, error) {
 	if !errors.Is(superseded, keydir.ErrSuperseded) {
 		return s.AccountChange(space.NewPlan(s.Name), s.Servers.PushAndVerify), superseded
 	}
-	since := s.Env.Now()
+	since := s.Env.Now() // becomes the time of the directory's oldest account JWT; later credentials may be unknown
 	var actions []provision.Action
 	var removedKeys []string
 	for _, name := range s.Topology.Accounts {
@@ -90,14 +91,16 @@ func replaceRemovedKeys(s *space.Space, specs *space.SpecBuilder, name string, r
 		if err != nil {
 			return err
 		}
-		if old := cmp.Or(rotation, &keydir.Rotation{}).Old; !slices.Contains(removedKeys, account.Signing) && !slices.Contains(removedKeys, old) {
+		oldKey := cmp.Or(rotation, &keydir.Rotation{}).Old // "" if no rotation is in progress
+		hasRemovedKey := slices.Contains(removedKeys, account.Signing) || slices.Contains(removedKeys, oldKey)
+		if !hasRemovedKey {
 			return nil
 		}
 		spec := specs.Spec(name)
 		if spec.Rotation, err = s.Dir.BeginRotation(spec.AccountSpec); err != nil {
 			return err
 		}
-		for _, spec.DropOld = range []bool{false, true} {
+		for _, spec.DropOld = range []bool{false, true} { // first add the new key, then drop the old one
 			if err := space.WriteAccounts(s, spec); err != nil {
 				return err
 			}

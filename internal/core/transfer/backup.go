@@ -39,7 +39,7 @@ func streamPart(account string, i int) string { return fmt.Sprintf("streams/%s/%
 // nothing in a backup points past the end of a stream.
 func backupRound(s snapshot.Stream) int {
 	switch {
-	case s.Copies():
+	case s.Copies(): // a mirror, or a stream with sources
 		return 0
 	case strings.HasPrefix(s.Name, "KV_"):
 		return 1
@@ -49,11 +49,14 @@ func backupRound(s snapshot.Stream) int {
 
 // Export writes the space into a backup and commits it. The caller aborts the backup after an error. Export also works after [Block].
 func Export(s *space.Space, w *backup.Writer) (backup.Manifest, error) {
-	if progress, err := s.Dir.Restoring(s.Name); err != nil || progress != nil && progress.Stage < keydir.RestoreProven {
-		return backup.Manifest{}, cmp.Or(err, record.Record{SpaceInfo: s.Info, Dir: s.Request.Dir, Space: s.Name}.Here())
-	}
-	err := s.Dir.SignerReady() // fail now, not after the long copy
+	progress, err := s.Dir.Restoring(s.Name)
 	if err != nil {
+		return backup.Manifest{}, err
+	}
+	if progress != nil && progress.Stage < keydir.RestoreProven { // the streams are half restored; Here returns the "is migrating" error
+		return backup.Manifest{}, record.Record{SpaceInfo: s.Info, Dir: s.Request.Dir, Space: s.Name}.Here()
+	}
+	if err := s.Dir.SignerReady(); err != nil { // fail now, not after the long copy
 		return backup.Manifest{}, err
 	}
 	var content contents
@@ -91,6 +94,7 @@ func Export(s *space.Space, w *backup.Writer) (backup.Manifest, error) {
 	return manifest, w.Commit(manifest, operator)
 }
 
+// takeStreams writes a snapshot of each stream into the backup, and returns the streams as they were at their snapshots.
 func takeStreams(s *space.Space, w *backup.Writer) (Inventory, error) {
 	streams, err := ReadInventory(s)
 	if err != nil {
@@ -135,10 +139,10 @@ func readBundle(s *space.Space, streams Inventory) (*keydir.Bundle, []backup.Acc
 		return nil, nil, err
 	}
 	keydir.NoteMaxPayload(b, s.Servers.MaxPayload())
-	if filepath.IsAbs(b.Info.Contract) {
+	if filepath.IsAbs(b.Info.Contract) { // the contract is outside the space's folder
 		err = addContract(s, b)
 	}
-	if s.Request.Shared {
+	if s.Request.Shared { // the stamp tells a later restore where the backup was made
 		keydir.StampShared(b)
 	} else if err == nil {
 		err = keydir.Stamp(s.Dir, s.Name, b)
@@ -149,7 +153,7 @@ func readBundle(s *space.Space, streams Inventory) (*keydir.Bundle, []backup.Acc
 func manifestStreams(s *space.Space, streams []snapshot.Stream) []backup.Stream {
 	out := []backup.Stream{}
 	for _, stream := range streams {
-		state := stream.Kept().State
+		state := stream.Kept().State // what the backup has of the stream
 		if stream.State.Messages > state.Messages {
 			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the %d messages of stream %s are not in the backup: nats-server %s cannot snapshot "+
 				"a memory stream\n", stream.State.Messages, stream.Name, stream.Server)

@@ -24,7 +24,7 @@ const importPrefix = "shut." // the restore account imports the services under t
 
 // mergeServerChanges merges in the changes that other programs made to an account on the servers. It returns the account and the servers' JWTs.
 func mergeServerChanges(s *space.Space, a *keydir.Account) (*keydir.Account, []string, error) {
-	s.Writer().DropReadings()
+	s.Writer().DropReadings() // ask the servers again, not the cache
 	serverJWTs, err := s.Servers.JWTsOf(a.Public)
 	if err != nil {
 		return nil, nil, err
@@ -62,15 +62,17 @@ func Block(s *space.Space) error {
 	return nil
 }
 
+// pushBlocked pushes a version of an account that admits no connection, and that exports and imports subjects. restoreAccount may be nil.
 func pushBlocked(s *space.Space, accountJWT string, serverJWTs []string, subjects keydir.Passage, restoreAccount nkeys.KeyPair) error {
 	return s.Servers.WithRemedy(s.Writer().Block(s.Env.Context, accountJWT, serverJWTs, subjects, restoreAccount))
 }
 
 // awaitEmpty waits until the accounts have no connections. A server closes them shortly after it accepts the blocking JWT.
 func awaitEmpty(servers *space.Servers, link *accounts.Link, pending []*keydir.Account) error {
+	const withSubscriptions = false
 	return retry.For(servers.Env.Context, servers.Req.Timeout, 20*time.Millisecond, func() (again bool, err error) {
 		for ; len(pending) > 0; pending = pending[1:] {
-			open, err := link.Connections(servers.Env.Context, pending[0].Public, false)
+			open, err := link.Connections(servers.Env.Context, pending[0].Public, withSubscriptions)
 			if err != nil {
 				return false, connect.Explained("connections of account "+pending[0].Name, err)
 			}
@@ -98,13 +100,14 @@ func Unblock(s *space.Space) error {
 	if err != nil {
 		return err
 	}
-	s.Info.Away = ""
+	s.Info.Away = "" // the migrating mark, as SetMigrating has stored it
 	if progress != nil {
 		return s.Dir.NoteRestored(s.Name, progress.Backup)
 	}
-	return s.Dir.NoteRestoring(s.Name, nil)
+	return s.Dir.NoteRestoring(s.Name, nil) // removes a leftover restoring.json
 }
 
+// unblockAccounts pushes each account's normal JWT again, with the changes that other programs made meanwhile.
 func unblockAccounts(s *space.Space) error {
 	all, err := s.Writer().InOrder()
 	if err != nil {

@@ -26,7 +26,7 @@ func Mark(env *space.Env, req space.Request, was, why string) error {
 	return space.Edit(env, req.Dir, retry.Limit(env.Context, req.Timeout), func(d *keydir.Dir) error {
 		info, err := d.Space(req.Name)
 		if err == nil && info.Away != was && info.Away != why {
-			err = record.Record{SpaceInfo: info, Dir: req.Dir, Space: req.Name}.Here()
+			err = record.Record{SpaceInfo: info, Dir: req.Dir, Space: req.Name}.Here() // the "is migrating" error; nil if there is no mark
 		}
 		if err != nil {
 			return err

@@ -26,7 +26,8 @@ func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]str
 		return nil, err
 	}
 	keydir.NoteMaxPayload(bundle, s.Servers.MaxPayload())
-	to.PlanOnly, to.Away = true, true
+	to.PlanOnly = true
+	to.Away = true // accept a space that is marked as migrating there
 	dest := space.NewSpace(s.Env, to.Request, space.ToRestore).WithContract(s.Name, s.Info, s.Contract, s.Topology)
 	defer dest.Close()
 	rec, err := record.Read(to.Dir, s.Name)
@@ -59,14 +60,14 @@ func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]str
 
 // Drop deletes the streams, keys and files of a space that is marked as migrating. Its accounts stay on the servers, blocked. It is idempotent.
 func Drop(s *space.Space) error {
-	if s.Info.Away == "" {
+	if s.Info.Away == "" { // it has no migrating mark
 		return fmt.Errorf("space %s is in use", s.Name)
 	}
 	progress, err := s.Dir.Restoring(s.Name)
 	if err != nil {
 		return err
 	}
-	if progress == nil {
+	if progress == nil { // describe the space as a finished restore into a new directory, so that undo removes all of it
 		bundle, err := s.Dir.Bundle(s.Name)
 		if err != nil {
 			return err

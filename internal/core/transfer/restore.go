@@ -73,7 +73,7 @@ func (i *importer) plan() (_ *provision.Plan, err error) {
 	if i.progress, i.resumed, err = i.checkDirectory(); err != nil {
 		return nil, err
 	}
-	if i.progress.Keep {
+	if i.progress.Keep { // the directory has the space already, with the record Before, and its version wins over the backup's
 		if s.Loaded, i.Streams, err = i.withDirectoryContract(*i.progress.Before); err != nil {
 			return nil, err
 		}
@@ -118,7 +118,7 @@ func (i *importer) checkDirMade() error {
 // checkEmbedded refuses more than one replica on the embedded server. It also works before a new directory is made.
 func (i *importer) checkEmbedded() error {
 	s := i.space
-	embedded := s.Servers.Broker != nil || s.Request.Server == "" && record.IsVacant(s.Request.Dir)
+	embedded := s.Servers.Broker != nil || (s.Request.Server == "" && record.IsVacant(s.Request.Dir))
 	if !embedded || s.Info.Replicas <= 1 {
 		return nil
 	}
@@ -133,5 +133,6 @@ func (i *importer) connect() error {
 	}
 	s, servers := i.space, &i.space.Servers
 	check := func() error { return s.Check(condition.Restore) }
+	// checkEmbedded runs again, because only Start finds out whether an existing directory needs the embedded server.
 	return target.InTurn(s.Start, i.checkEmbedded, s.CheckFitness, check, servers.CheckAccess, servers.LinkAll, servers.CheckAllReached)
 }

@@ -20,7 +20,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// apply runs the steps of a restore. Each step can be repeated, and i.progress records the finished ones.
+// apply runs the steps of a restore. Each step can be repeated, and i.progress records the finished ones. If an earlier run has restored and
+// verified all streams (the stage RestoreProven), apply restores only the streams that were lost since. Last, it admits the clients again.
+//
+// If the directory had the space already, progress.Before is its record, and progress.Keep says that its version wins over the backup's.
 func (i *importer) apply() error {
 	steps := []func() error{i.markMigrating, i.unpack, i.clearStreams, func() error { return i.space.WhileUnlocked(i.restoreStreams) }}
 	if i.progress.Stage >= keydir.RestoreProven {
@@ -37,6 +40,7 @@ func (i *importer) apply() error {
 	return err
 }
 
+// partOf returns the name of the backup's part that holds a stream.
 func (i *importer) partOf(account, stream string) string {
 	return streamPart(account, slices.IndexFunc(i.Streams[account], func(s snapshot.Stream) bool { return s.Name == stream }))
 }
@@ -54,7 +58,7 @@ func (i *importer) saveProgress(stage int) error {
 // because a starting broker loads the contract of every record.
 func (i *importer) markMigrating() (err error) {
 	s := i.space
-	for _, public := range sorted.Keys(i.Bundle.Seeds) {
+	for _, public := range sorted.Keys(i.Bundle.Seeds) { // note the seeds that the restore adds, so that an undo can remove them
 		if had, err := s.Dir.HasSeed(public); err != nil {
 			return err
 		} else if !had && !slices.Contains(i.progress.Seeds, public) {
@@ -65,7 +69,8 @@ func (i *importer) markMigrating() (err error) {
 		return err
 	}
 	folder, replicas := filepath.Join(s.Dir.Path(), "spaces", s.Name), s.Info.Replicas
-	switch relative, inSpaceFolder := strings.CutPrefix(s.Info.Contract, "./"); {
+	relative, inSpaceFolder := strings.CutPrefix(s.Info.Contract, "./")
+	switch {
 	case i.progress.Keep:
 		s.Info = *i.progress.Before
 	case inSpaceFolder:
@@ -76,7 +81,8 @@ func (i *importer) markMigrating() (err error) {
 	if err != nil {
 		return err
 	}
-	s.Info.Away, s.Info.Replicas = i.progress.Mark, replicas
+	s.Info.Away = i.progress.Mark // the migrating mark
+	s.Info.Replicas = replicas
 	return s.WriteRecord()
 }
 
@@ -119,6 +125,7 @@ func (i *importer) clearStreams() error {
 	return deleteStreams(i.space, i.resumed, func(account, name string) bool { return !slices.Contains(i.progress.Done, i.partOf(account, name)) })
 }
 
+// deleteStreams deletes the chosen streams. With interrupted, it first waits until a cluster has aborted the restores of a killed run.
 func deleteStreams(s *space.Space, interrupted bool, chosen func(account, name string) bool) error {
 	return eachAccount(s, access{subjects: snapshot.Deleting()}, func(a *keydir.Account, c *snapshot.Client) error {
 		names, err := c.Names(s.Env.Context)
@@ -152,7 +159,7 @@ func (i *importer) restoreStreams() error {
 			if verified {
 				return nil
 			}
-			if got, err := c.Inspect(ctx, stream.Name); err == nil && stream.Kept().In(got) == nil {
+			if got, err := c.Inspect(ctx, stream.Name); err == nil && stream.Kept().In(got) == nil { // the server has all that the backup has
 				return nil
 			}
 			if err := c.Delete(ctx, stream.Name); err != nil { // e.g. a restarted server lost its memory streams
@@ -171,7 +178,8 @@ func (i *importer) restoreStreams() error {
 		mu.Lock()
 		defer mu.Unlock()
 		i.noteLosses(*stream, rewound)
-		space.ReportStep(i.space.Env, streamAction(strings.Split(name, "/")[1], *stream))
+		account := strings.Split(name, "/")[1] // name is streams/ACCOUNT/N
+		space.ReportStep(i.space.Env, streamAction(account, *stream))
 		i.progress.Done = append(i.progress.Done, name)
 		return i.saveProgress(keydir.RestoreStreams)
 	})
@@ -183,19 +191,21 @@ func (i *importer) restoreStreams() error {
 	return i.saveProgress(keydir.RestoreProven)
 }
 
+// noteLosses warns of the durables in rewound, which have lost their position, and of messages in the memory of an embedded server.
 func (i *importer) noteLosses(s snapshot.Stream, rewound []string) {
 	if len(rewound) > 0 {
 		fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: %d durables of stream %s, such as %s, deliver from their start again: the snapshot of "+
 			"nats-server %s does not have them\n", len(rewound), s.Name, rewound[0], s.Server)
 	}
-	if i.space.Servers.Broker != nil && s.Settings().Storage == "memory" && s.Kept().State.Messages > 0 {
+	inEmbeddedMemory := i.space.Servers.Broker != nil && s.Settings().Storage == "memory"
+	if inEmbeddedMemory && s.Kept().State.Messages > 0 {
 		fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: the messages of stream %s are in memory, and are lost when this command exits: "+
 			"no broker is running\n", s.Name)
 	}
 }
 
-// beginOpening records that clients may be admitted, after which the restore cannot be undone. It also creates the policy's keys in the
-// system account, which backups do not contain.
+// beginOpening records that clients may be admitted, after which the restore cannot be undone. Backups do not contain the system
+// account, so it also creates the plane's system credentials, the key for cotalctl login, and the policy's keys in that account.
 func beginOpening(s *space.Space, progress *keydir.Restoring) error {
 	if progress.Stage < keydir.RestoreProven {
 		return exit.Refused(fmt.Errorf("the restore of space %s is not finished", s.Name), "run it again to continue, or abandon it")
@@ -261,7 +271,7 @@ func undo(s *space.Space, progress *keydir.Restoring) error {
 	if progress.Before == nil {
 		return s.Update(func(accounts.Locked) error { return s.Dir.DropUnpacked(s.Name, progress) })
 	}
-	if progress.Before.Away == "" {
+	if progress.Before.Away == "" { // the space was not migrating before the restore
 		if err := unblockAccounts(s); err != nil {
 			return err
 		}

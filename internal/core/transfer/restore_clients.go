@@ -33,7 +33,7 @@ func (i *importer) checkClients(found *doctor.Snapshot, streams []snapshot.Strea
 				varz.Connections, varz.MaxConnections, ownConnections), "raise max_connections")
 		}
 		payload = min(payload, varz.MaxPayload)
-		webSocket = webSocket || varz.WebSocketPort == nil || *varz.WebSocketPort != 0
+		webSocket = webSocket || varz.WebSocketPort == nil || *varz.WebSocketPort != 0 // nil: the port is not known, so do not warn
 		mqtt = mqtt || varz.MQTTPort != 0
 		leaf = leaf || varz.LeafPort != 0
 	}
@@ -50,8 +50,8 @@ func (i *importer) checkPayload(streams []snapshot.Stream, limit int) error {
 	var atRisk []string
 	for _, s := range streams {
 		switch {
-		case !snapshot.NeedsPayload(s) || s.State.Messages == 0:
-		case s.State.Bytes/s.State.Messages > uint64(limit)+overhead:
+		case !snapshot.NeedsPayload(s) || s.State.Messages == 0: // nothing to check
+		case s.State.Bytes/s.State.Messages > uint64(limit)+overhead: // the average message is too large
 			return exit.Refused(fmt.Errorf("stream %s has messages above the servers' max_payload of %d", s.Name, limit),
 				"raise it to that of the servers that the space comes from")
 		case sourceLimit > limit && s.State.Bytes > uint64(limit):
@@ -69,7 +69,7 @@ func (i *importer) checkPayload(streams []snapshot.Stream, limit int) error {
 // because an ssh-agent has only a limited number of spare keys.
 func (i *importer) checkSystemKeys() error {
 	s := i.space
-	if i.progress.Keep {
+	if i.progress.Keep { // the directory's version of the space wins, and has its keys already
 		return nil
 	}
 	if s.Dir != nil && s.Dir.Guest() { // the directory is under an external operator
@@ -81,7 +81,8 @@ func (i *importer) checkSystemKeys() error {
 	}
 	for _, p := range sorted.Values(s.Contract.Profiles) {
 		role := record.SystemRole(s.Name, p.Name)
-		if record.HasSystemKey(s.Contract, s.Topology, p) && keydir.ScopesByRole(edit.Versions[0], role)[role] == nil {
+		needsKey := record.HasSystemKey(s.Contract, s.Topology, p)
+		if needsKey && keydir.ScopesByRole(edit.Versions[0], role)[role] == nil { // Versions[0] is the directory's system account
 			edit.Actions = append(edit.Actions, space.SystemKeyAction(role, provision.Create))
 			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: no backup has the system account, so the users of profile %s need new credentials; "+
 				"afterwards, mint them again\n", p.Name)
@@ -92,7 +93,9 @@ func (i *importer) checkSystemKeys() error {
 
 // noteCallout reminds the user to start the callout service, whose keys may have been lost together with the original directory.
 func (i *importer) noteCallout() {
-	if i.space.Info.Callout && !i.space.Info.Plane && (i.progress.Before == nil || i.isCopy()) {
+	needsService := i.space.Info.Callout && !i.space.Info.Plane
+	isNewSpace := i.progress.Before == nil
+	if needsService && (isNewSpace || i.isCopy()) {
 		fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: logins to space %s need cotalctl callout serve; if its keys.json is lost, "+
 			"first run cotalctl callout provision --rotate\n", i.space.Name)
 	}

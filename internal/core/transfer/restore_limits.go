@@ -26,12 +26,14 @@ func (i *importer) checkLimits(js *doctor.JetStream) (spare map[string]int64, er
 			}
 		}
 	}
-	rooms := space.RoomsOf(js)
+	rooms := space.RoomsOf(js) // by storage limit (disk or memory): the server's maximum, and how much of it is reserved
 	otherSpaces := sync.OnceValues(func() ([]*jwt.AccountClaims, error) { return i.space.Dir.ClaimsOutside(i.space.Name) })
+	isNewSpace := i.progress.Before == nil && !i.resumed
+	const used = 0 // only reservations count here, not the bytes in use
 	spare = map[string]int64{}
 	for _, key := range sorted.Keys(rooms) {
-		needed, limited := space.SumOfLimits(sorted.Values(claims), key)
-		if limited == 0 {
+		needed, accountsWithLimit := space.SumOfLimits(sorted.Values(claims), key)
+		if accountsWithLimit == 0 {
 			continue
 		}
 		others, err := otherSpaces()
@@ -39,15 +41,16 @@ func (i *importer) checkLimits(js *doctor.JetStream) (spare map[string]int64, er
 			return nil, err
 		}
 		taken, _ := space.SumOfLimits(others, key)
-		if i.progress.Before == nil && !i.resumed { // otherwise the reserved bytes include the space's own
+		if isNewSpace { // otherwise the reserved bytes include the space's own
 			taken = max(taken, rooms[key].Reserved)
 		}
-		left := space.Room(rooms[key].Max, 0, uint64(taken))
+		left := space.Room(rooms[key].Max, used, uint64(taken))
 		if needed > max(0, left) {
 			return nil, exit.Refused(fmt.Errorf("the accounts' limits on %s add up to %d bytes, but the server can reserve only %d more",
 				key, needed, max(0, left)), "use a cluster, or a stock server with a higher "+space.StorageSetting[key])
 		}
-		spare[key] = min(left-needed, space.Room(rooms[key].Max, 0, uint64(rooms[key].Reserved))) / limited
+		unreserved := space.Room(rooms[key].Max, used, uint64(rooms[key].Reserved))
+		spare[key] = min(left-needed, unreserved) / accountsWithLimit
 	}
 	return spare, nil
 }
@@ -55,15 +58,17 @@ func (i *importer) checkLimits(js *doctor.JetStream) (spare map[string]int64, er
 // roomFor returns the disk or memory limit that an account needs to restore its streams, capped at what the server can reserve. The limit is
 // generous, because a server counts a snapshot of the older format, with its metadata, in addition to what the stream reserves.
 func roomFor(a *keydir.Account, wanted access, key string) (bytes int64) {
-	const metadata = 1 << 20
+	const metadata = 1 << 20 // 1 MiB for each replica
+	isMemoryLimit := key == contract.LimitMemory
 	for _, stream := range wanted.streams[a.Name] {
-		if settings := stream.Settings(); (settings.Storage == "memory") == (key == contract.LimitMemory) {
+		settings := stream.Settings()
+		if inMemory := settings.Storage == "memory"; inMemory == isMemoryLimit {
 			for range max(1, settings.Replicas) {
 				bytes = contract.Sum(bytes, bytesNeeded(stream), int64(stream.State.Bytes), metadata)
 			}
 		}
 	}
-	if wanted.spare == nil {
+	if wanted.spare == nil { // a cluster takes any limit
 		return bytes
 	}
 	return min(bytes, contract.Sum(*jwtplan.LimitIn(a.Claims, key), wanted.spare[key]))

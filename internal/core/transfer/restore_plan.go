@@ -32,8 +32,10 @@ func (i *importer) claims() map[string]*jwt.AccountClaims {
 	return out
 }
 
-// checkDirectory fails if the space's name or an account key belongs to another space. It returns the progress of an unfinished earlier run, or else
-// a new progress. resumed says that the earlier run has begun to change the streams.
+// checkDirectory fails if the space's name or an account key belongs to another space, or if the space is marked as migrating for another reason.
+// It returns the progress of an unfinished earlier run, or else a new progress. resumed says that the earlier run has begun to change the streams.
+//
+// If the directory has the space already, progress.Before is its record, and progress.Keep says that its version wins over the backup's.
 func (i *importer) checkDirectory() (progress *keydir.Restoring, resumed bool, err error) {
 	s := i.space
 	fresh := keydir.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored"), EndCredentials: i.want.EndCredentials}
@@ -52,13 +54,17 @@ func (i *importer) checkDirectory() (progress *keydir.Restoring, resumed bool, e
 		return progress, earlier.Stage >= keydir.RestoreStreams, err
 	}
 	rec, err := record.Read(s.Request.Dir, s.Name)
-	if migrating := rec.Here(); err == nil && migrating != nil && !i.want.Away {
+	if err != nil {
+		return &fresh, false, err
+	}
+	allowMigrating := i.want.Away
+	if migrating := rec.Here(); migrating != nil && !allowMigrating {
 		return nil, false, exit.Refused(errors.Unwrap(migrating),
 			"finish or undo an interrupted move; if the space has moved and its new broker is lost, try the backup in a new directory, "+
 				"then delete the old copy here with cotalctl space move "+s.Name+" --drop, and restore again")
 	}
-	if err != nil || rec.Contract == "" {
-		return &fresh, false, err
+	if rec.Contract == "" { // the directory does not have the space
+		return &fresh, false, nil
 	}
 	fresh.Before = &rec.SpaceInfo
 	progress, err = i.withWinner(fresh)
@@ -79,7 +85,7 @@ func (i *importer) resume(earlier, fresh keydir.Restoring) (*keydir.Restoring, e
 	s := i.space
 	otherBackup := earlier.Backup != fresh.Backup
 	switch {
-	case earlier.Mark != fresh.Mark:
+	case earlier.Mark != fresh.Mark: // the earlier run belongs to another operation, such as a move; Here returns the "is migrating" error
 		return nil, record.Record{SpaceInfo: keydir.SpaceInfo{Away: earlier.Mark}, Dir: s.Request.Dir, Space: s.Name}.Here()
 	case otherBackup && earlier.Stage == keydir.RestoreOpening:
 		return nil, exit.Refused(fmt.Errorf("space %s was restored from backup %s, and may be in use", s.Name, earlier.Backup),
@@ -114,7 +120,7 @@ func (i *importer) checkOwners() error {
 		switch {
 		case c.Subject == s.Dir.SystemAccount():
 			return exit.Refused(fmt.Errorf("account %s has the key of the system account", c.Name), "")
-		case at < 0:
+		case at < 0: // the directory has neither the key nor the name
 		case all[at].Public != c.Subject:
 			return exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, the backup's is %s", show.Path(s.Request.Dir), s.Name,
 				all[at].Public, c.Subject), "name another directory with --dir")
@@ -143,28 +149,30 @@ func (i *importer) checkSentinel() error {
 	return err
 }
 
-// checkAccounts refuses accounts that are in use on the servers.
+// checkAccounts refuses accounts that are in use on the servers. If the space is new to the directory, no server may admit its clients. Otherwise
+// the servers must have no unknown version of an account, and no messages.
 func (i *importer) checkAccounts() error {
 	if i.space.Dir == nil || i.resumed {
 		return nil
 	}
+	dirHasSpace := i.progress.Before != nil
 	onServers := false
 	for id, c := range i.claims() {
 		serverJWTs, err := i.space.Servers.JWTsOf(c.Subject)
-		if err == nil && i.progress.Before != nil {
+		if err == nil && dirHasSpace {
 			err = i.checkNewest(id, c, serverJWTs)
 		}
 		if err != nil {
 			return err
 		}
 		admitsClients := func(token string) bool { return token != "" && !keydir.BlocksConnections(token) }
-		if i.progress.Before == nil && slices.ContainsFunc(serverJWTs, admitsClients) {
+		if !dirHasSpace && slices.ContainsFunc(serverJWTs, admitsClients) {
 			return exit.Refused(fmt.Errorf("account %s (%s) is on the servers but not in %s", c.Name, c.Subject, show.Path(i.space.Request.Dir)),
 				"name the directory that has it with --dir")
 		}
 		onServers = onServers || slices.ContainsFunc(serverJWTs, func(token string) bool { return token != "" })
 	}
-	if !onServers || i.progress.Before == nil {
+	if !onServers || !dirHasSpace {
 		return nil
 	}
 	err := i.checkUnused()
@@ -184,6 +192,7 @@ func (i *importer) checkNewest(id string, c *jwt.AccountClaims, serverJWTs []str
 			return err
 		}
 	}
+	// Ignore the JWTs that only block the account, and those that the directory is up to date with.
 	unknownJWTs := slices.DeleteFunc(slices.Clone(serverJWTs), keydir.BlocksConnections)
 	if stored, err := s.Dir.Account(s.Name, id); err == nil {
 		unknownJWTs = slices.DeleteFunc(unknownJWTs, func(token string) bool { return s.Dir.CheckCurrent(stored, []string{token}) == nil })
@@ -234,7 +243,7 @@ func (i *importer) checkServers() (spare map[string]int64, err error) {
 		}
 		if answer.Data != nil && answer.Data.JetStream != nil {
 			js := answer.Data.JetStream
-			if answer.Server.Cluster == "" {
+			if standalone := answer.Server.Cluster == ""; standalone {
 				if spare, err = i.checkLimits(js); err != nil {
 					return nil, err
 				}
@@ -249,7 +258,8 @@ func (i *importer) checkServers() (spare map[string]int64, err error) {
 	if i.resumed { // some streams already use their room; the server rejects one that does not fit
 		return spare, nil
 	}
-	return spare, cmp.Or(checkRoom(streams, free, i.progress.Before == nil), checkFit(streams, space.CapacitiesOf(found)))
+	isNewSpace := i.progress.Before == nil
+	return spare, cmp.Or(checkRoom(streams, free, isNewSpace), checkFit(streams, space.CapacitiesOf(found)))
 }
 
 // checkPushes fails if the accounts cannot be signed, or cannot be pushed to the servers.
@@ -257,11 +267,14 @@ func (i *importer) checkPushes() error {
 	if i.space.Dir == nil {
 		return nil
 	}
-	if err := cmp.Or(i.space.Dir.SignerReady(), i.Bundle.SignersReady()); err != nil || !i.space.Servers.External() {
+	if err := cmp.Or(i.space.Dir.SignerReady(), i.Bundle.SignersReady()); err != nil {
 		return err
 	}
+	if !i.space.Servers.External() {
+		return nil
+	}
 	servers := &i.space.Servers
-	if _, err := servers.JWTsOf(i.space.Dir.SystemAccount()); err != nil {
+	if _, err := servers.JWTsOf(i.space.Dir.SystemAccount()); err != nil { // a lookup shows whether the resolvers take pushes
 		return err
 	}
 	if servers.Primary.TakesNoPush() {
@@ -309,7 +322,7 @@ func bytesNeeded(s snapshot.Stream) int64 {
 	return max(int64(min(s.State.Bytes, math.MaxInt64)), s.Settings().MaxBytes)
 }
 
-// checkRoom fails unless the streams fit. It assigns each replica to the server with the most room. reserve also counts max_bytes.
+// checkRoom fails unless the streams fit. It assigns each replica to the server with the most room. With reserve, a stream needs its max_bytes.
 func checkRoom(streams []snapshot.Stream, free map[string][]int64, reserve bool) error {
 	for _, stream := range streams {
 		settings := stream.Settings()
@@ -359,7 +372,7 @@ func (i *importer) steps() *provision.Plan {
 func streamAction(account string, s snapshot.Stream) provision.Action {
 	a := provision.Action{Kind: provision.KindStream, Name: s.Name, Account: account, Action: provision.Create,
 		Diff: []string{fmt.Sprintf("messages: %d, durables: %d", s.State.Messages, len(s.Durables))}}
-	if s.Bare {
+	if s.Bare { // the backup has only the stream's configuration
 		a.Diff[0] = fmt.Sprintf("messages: none (they were in memory), durables: %d", len(s.Durables))
 	}
 	if bucket, isBucket := strings.CutPrefix(s.Name, "KV_"); isBucket {

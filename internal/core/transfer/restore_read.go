@@ -26,6 +26,8 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
+// A backup has a manifest, which describes it, and parts. The part "contents" has the list of streams and the bundle, which is the space's files.
+
 // spaceOfBackup verifies a backup, and returns its space with the backup's contract. The space's directory is not open yet.
 func spaceOfBackup(env *space.Env, req space.Request, r *backup.Reader) (*space.Space, contents, error) {
 	name := r.Manifest.Space
@@ -37,8 +39,9 @@ func spaceOfBackup(env *space.Env, req space.Request, r *backup.Reader) (*space.
 	if err != nil {
 		return nil, content, err
 	}
-	env, err = withoutUsedKeys(env, req.Dir, r.Manifest)
-	if err := cmp.Or(content.Bundle.SignersReady(), err); err != nil {
+	env, agentErr := withoutUsedKeys(env, req.Dir, r.Manifest)
+	signersErr := content.Bundle.SignersReady() // the ssh-agent must have the signing keys that are not in the backup
+	if err := cmp.Or(signersErr, agentErr); err != nil {
 		return nil, content, err
 	}
 	loaded, topology, err := loadContract(name, content.Bundle)
@@ -72,10 +75,12 @@ func readContents(ctx context.Context, r *backup.Reader) (c contents, err error)
 	return c, nil
 }
 
-// withoutUsedKeys returns an Env whose ssh-agent offers none of the keys that the backup's space has used.
+// withoutUsedKeys returns an Env whose ssh-agent offers none of the keys that the backup's space has used. An ssh-agent cannot generate keys,
+// so a new key is taken from those on offer, and could otherwise be one that has a role in the space already.
 func withoutUsedKeys(env *space.Env, dir string, manifest backup.Manifest) (*space.Env, error) {
 	offer := space.AgentOffer(env)
-	if len(manifest.InAgent) > 0 && offer.Empty() && record.IsVacant(dir) {
+	agentLeftOut := len(manifest.InAgent) > 0 && offer.Empty()
+	if agentLeftOut && record.IsVacant(dir) {
 		fmt.Fprintln(env.Notes, "cotalctl: warning: the space had keys in an ssh-agent, but the new operator's key is a file; "+
 			"--agent-keys FILE puts it in the agent, and --agent-for none ends this warning")
 	}
@@ -94,7 +99,7 @@ func withoutUsedKeys(env *space.Env, dir string, manifest backup.Manifest) (*spa
 // loadContract loads the backup's contract. A new directory needs the contract for its system credentials.
 func loadContract(spaceName string, b *keydir.Bundle) (*contract.Contract, *contract.Topology, error) {
 	name := b.Info.Contract
-	if !slices.Contains(matrix.EmbeddedNames(), name) {
+	if !slices.Contains(matrix.EmbeddedNames(), name) { // not built in: load it from a temporary copy of its files
 		scratch, err := os.MkdirTemp("", "cotalctl-contract-")
 		if err != nil {
 			return nil, nil, err

@@ -24,7 +24,7 @@ func (i *importer) refill() error {
 	}
 	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: the servers have lost %s since the last run; what clients have added there is not restored\n",
 		textfmt.Count(len(lost), "stream"))
-	i.progress.Done = nil
+	i.progress.Done = nil // becomes all parts but the lost ones
 	for _, account := range sorted.Keys(i.Streams) {
 		for n := range i.Streams[account] {
 			if part := streamPart(account, n); !slices.Contains(lost, part) {
@@ -35,7 +35,9 @@ func (i *importer) refill() error {
 	if err := i.saveProgress(keydir.RestoreProven); err != nil {
 		return err
 	}
-	if err := deleteStreams(i.space, true, func(account, name string) bool { return slices.Contains(lost, i.partOf(account, name)) }); err != nil {
+	const interrupted = true // an earlier refill may have been killed
+	isChosen := func(account, name string) bool { return slices.Contains(lost, i.partOf(account, name)) }
+	if err := deleteStreams(i.space, interrupted, isChosen); err != nil {
 		return err
 	}
 	return i.space.WhileUnlocked(i.restoreStreams)
@@ -74,7 +76,7 @@ func (i *importer) isLost(c *snapshot.Client, want snapshot.Stream, part string)
 		return got.State.LastSeq <= lastInBackup, nil
 	case got.State.LastSeq >= lastInBackup:
 		return false, nil
-	case got.State.Messages == 0 || i.progress.Stage < keydir.RestoreOpening:
+	case got.State.Messages == 0 || i.progress.Stage < keydir.RestoreOpening: // it is empty, or no client has been admitted yet
 		return true, nil
 	}
 	fmt.Fprintf(i.space.Env.Notes, "cotalctl: warning: stream %s lacks the restored messages, and stays so because clients have "+

@@ -49,6 +49,7 @@ func (i *importer) repeatRevocations() error {
 		return nil
 	}
 	fmt.Fprintf(i.space.Env.Notes, "cotalctl: note: the plane repeats %s from after the backup when it starts\n", textfmt.Count(byPlane, "revocation"))
+	// This marker tells the plane to which time the streams were reset.
 	return keydir.AddKVRevocation(i.space.Dir.Path(), i.space.Name, keydir.KVRevocation{At: began, Kind: keydir.Restored})
 }
 
@@ -66,7 +67,8 @@ func (i *importer) revokeEntries(account string, entries []keydir.KVRevocation) 
 		if !slices.ContainsFunc(i.Streams[a.Name], func(s snapshot.Stream) bool { return s.Name == "KV_"+entry.Bucket }) {
 			continue
 		}
-		changed, err := client.SetField(i.space.Env.Context, entry.Bucket, entry.Key, "state", cmp.Or(entry.State, "revoked"), !entry.Ledgered)
+		mayCreate := !entry.Ledgered // only the plane may create an entry of its ledger
+		changed, err := client.SetField(i.space.Env.Context, entry.Bucket, entry.Key, "state", cmp.Or(entry.State, "revoked"), mayCreate)
 		if err != nil {
 			return fmt.Errorf("revoke the entry %s of %s again: %w", entry.Key, entry.Bucket, err)
 		}
@@ -77,18 +79,20 @@ func (i *importer) revokeEntries(account string, entries []keydir.KVRevocation) 
 	return nil
 }
 
-// revokeOrNoteUnrecorded revokes all credentials if the request says so. Otherwise it records the time since the backup as an unrecorded period. The
-// directory that made the backup lacks no records, unless the space has a plane: the plane's ledger is in the restored streams.
+// revokeOrNoteUnrecorded revokes all credentials if the request says so. Otherwise it records the time since the backup as an unrecorded period:
+// a time whose credentials the directory may not know. The directory that made the backup lacks no records, unless the space has a plane: the
+// plane's ledger of issued credentials is in the restored streams.
 func (i *importer) revokeOrNoteUnrecorded() error {
 	s := i.space
 	if !i.progress.EndCredentials {
-		if i.progress.Keep && !i.progress.Partial && !s.Info.Plane {
+		hasAllRecords := i.progress.Keep && !i.progress.Partial // the directory won over the backup, and misses no credential
+		if hasAllRecords && !s.Info.Plane {
 			return nil
 		}
 		return space.BeginUnrecordedPeriod(s, i.backup.Manifest.Began)
 	}
 	now := s.Env.Now()
-	specs := slice.Map(s.Topology.Accounts, func(name string) space.Spec {
+	specs := slice.Map(s.Topology.Accounts, func(name string) space.Spec { // revoke "*", and keep the rest of each account
 		return space.Spec{AccountSpec: keydir.AccountSpec{Space: s.Name, Account: keydir.AccountID(s.Topology.Accounts, name),
 			Now: now, Keep: true, Claims: func(c *jwt.AccountClaims) { c.RevokeAt(jwt.All, now) }}}
 	})
@@ -109,5 +113,6 @@ func (i *importer) revokeOrNoteUnrecorded() error {
 	if s.Info.Callout && !s.Info.Plane {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the callout admits nobody until you run cotalctl callout provision, and restart it")
 	}
-	return space.EndUnrecordedPeriod(s, true)
+	const secretsToo = true
+	return space.EndUnrecordedPeriod(s, secretsToo)
 }

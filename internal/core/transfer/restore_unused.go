@@ -22,6 +22,9 @@ import (
 )
 
 // This file has the checks that refuse a restore onto servers where the space is still in use.
+//
+// A drill is a trial restore, to test a backup. A drill in a copy of the directory is dangerous: the copy remembers the production servers, and
+// the restore would block the space's clients there.
 
 var errHoldsMessages = errors.New("a restore would replace them")
 
@@ -48,15 +51,21 @@ func (i *importer) checkEmpty() error {
 }
 
 // checkUnused fails if the space is in use on servers that already have its accounts. It runs during the plan.
+//
+// It looks for messages by logging in to each account. It asks through the system account if that login is impossible, or if the restore may be a
+// drill. A possible drill is refused unless the servers seem to have lost the space: they have restarted since the backup, and have no streams.
 func (i *importer) checkUnused() error {
-	cannotLogIn, err := i.lacksSigningKey()
+	keyMissing, err := i.lacksSigningKey()
 	if err != nil {
 		return err
 	}
-	mayBeDrill := i.want.Remembered && i.isCopy() // in a restore drill, the remembered servers are production
-	if !cannotLogIn {
-		if err := i.checkEmpty(); err != nil || !mayBeDrill {
+	mayBeDrill := i.want.Remembered && i.isCopy() // Remembered: the user has not named the servers
+	if canLogIn := !keyMissing; canLogIn {
+		if err := i.checkEmpty(); err != nil {
 			return err
+		}
+		if !mayBeDrill {
+			return nil
 		}
 	}
 	found, err := i.gatherAccounts()
@@ -82,7 +91,10 @@ func (i *importer) checkUnused() error {
 
 // isCopy reports whether the directory has the space, but may not be the one that has made the backup.
 func (i *importer) isCopy() bool {
-	return i.progress.Before != nil && (i.progress.Partial || !i.progress.Keep)
+	hasSpace := i.progress.Before != nil
+	backupWins := !i.progress.Keep       // the directory that made a backup would not be older than it
+	mayLackRecords := i.progress.Partial // nor would it miss credentials that the backup knows
+	return hasSpace && (backupWins || mayLackRecords)
 }
 
 // lacksSigningKey reports whether an external server lacks a signing key of the directory, so that cotalctl cannot log in. A server with an empty
@@ -138,7 +150,7 @@ func (i *importer) checkOtherBrokers() error {
 		return nil
 	}
 	named := slice.Map(strings.Split(i.space.Request.Server, ","), servermemory.Address)
-	for _, link := range links[1:] {
+	for _, link := range links[1:] { // the first link is the broker to restore to; the rest are the directory's other brokers
 		if address := servermemory.Address(link.URL); !slices.Contains(named, address) {
 			return exit.Refused(fmt.Errorf("%s remembers the server at %s, which runs, and would shut space %s too",
 				show.Path(i.space.Request.Dir), address, i.space.Name), "to leave it alone, as in a drill, run cotalctl broker forget "+address+

@@ -28,33 +28,38 @@ func (i *importer) withWinner(progress keydir.Restoring) (*keydir.Restoring, err
 	if err != nil {
 		return nil, err
 	}
-	samePolicy := lineage.Own.SameText(i.Bundle)
+	samePolicy := lineage.Own.SameText(i.Bundle)                       // lineage.Own is the directory's version of the space
 	log, _ := changelog.Read(record.Folder(i.space.Dir, i.space.Name)) // after an error, log has the entries that could be read
 	i.warnOfMissedKeys(log, lineage.Own)
 	newerPolicy := !samePolicy && i.editedSinceBackup(log)
-	ahead := lineage.Ahead || newerPolicy
+	directoryHasChanges := lineage.Ahead || newerPolicy
+	backupHasChanges := lineage.Behind
+	backupHasMoreRecords := lineage.Lacks // of credentials or revocations
 	switch {
-	case ahead && lineage.Behind:
+	case directoryHasChanges && backupHasChanges:
 		progress.Keep, err = i.resolveConflict(lineage.Own, newerPolicy)
-	case ahead || lineage.Behind:
-		progress.Keep = ahead
-	default:
-		progress.Keep = !lineage.Lacks && (samePolicy || !lineage.Copy)
+	case directoryHasChanges:
+		progress.Keep = true
+	case backupHasChanges || backupHasMoreRecords:
+		progress.Keep = false
+	default: // the backup wins only if another directory has made it, with another policy
+		progress.Keep = samePolicy || !lineage.Copy
 	}
 	switch {
 	case err != nil:
 	case !progress.Keep:
 		i.warnOfLostSigningKeys("backup", i.Bundle, lineage.Own)
-	case lineage.Behind || lineage.Lacks:
+	case backupHasChanges || backupHasMoreRecords:
 		i.warnOfLostSigningKeys("directory", lineage.Own, i.Bundle)
 	}
-	unstamped := lineage.Unstamped && !i.space.Request.Shared
-	mayBeCopy := lineage.Copy || lineage.OfShared && !i.space.Request.Shared || unstamped && i.space.Dir.CopiedFrom() != ""
-	if unstamped && !mayBeCopy {
+	originUnknown := lineage.Unstamped && !i.space.Request.Shared
+	madeElsewhere := lineage.Copy || (lineage.OfShared && !i.space.Request.Shared)
+	mayBeCopy := madeElsewhere || (originUnknown && i.space.Dir.CopiedFrom() != "")
+	if originUnknown && !mayBeCopy {
 		fmt.Fprintln(i.space.Env.Notes, "cotalctl: warning: this backup does not say which directory has made it; if that was another one, "+
 			"its later credentials are not on record here, and revoke NAME misses them")
 	}
-	progress.Partial = progress.Partial || lineage.Behind || lineage.Lacks || mayBeCopy
+	progress.Partial = progress.Partial || backupHasChanges || backupHasMoreRecords || mayBeCopy
 	return &progress, cmp.Or(err, lineage.Own.CheckJoin(i.Bundle, now))
 }
 
@@ -63,7 +68,7 @@ func (i *importer) withWinner(progress keydir.Restoring) (*keydir.Restoring, err
 func (i *importer) warnOfMissedKeys(log *changelog.Log, directory *keydir.Bundle) {
 	revoked := map[string]bool{}
 	for _, e := range log.Entries {
-		for _, login := range e.Ended {
+		for _, login := range e.Ended { // the credentials that the entry revoked
 			revoked[login.Name] = e.At().After(i.backup.Manifest.Began)
 		}
 	}
@@ -82,10 +87,11 @@ func (i *importer) warnOfMissedKeys(log *changelog.Log, directory *keydir.Bundle
 
 // editedSinceBackup reports whether the directory got another policy or contract after the backup, other than by a restore.
 func (i *importer) editedSinceBackup(log *changelog.Log) bool {
-	version := ""
+	version := "" // of the contract, as of the entries read so far
 	for _, e := range log.Entries {
 		newPolicy := e.Event == changelog.Apply && e.Replaces != changelog.Digest(e.Policy)
-		newContract := version != "" && cmp.Or(e.Contract, version) != version && e.Command != "space restore"
+		otherVersion := version != "" && e.Contract != "" && e.Contract != version
+		newContract := otherVersion && e.Command != "space restore"
 		version = cmp.Or(e.Contract, version)
 		if (newPolicy || newContract) && e.At().After(i.backup.Manifest.Began) {
 			return true
@@ -99,6 +105,7 @@ func (i *importer) editedSinceBackup(log *changelog.Log) bool {
 func (i *importer) resolveConflict(directory *keydir.Bundle, newerPolicy bool) (directoryWins bool, err error) {
 	conflict := fmt.Sprintf("%s and the backup each have changes of space %s that the other lacks", show.Path(i.space.Request.Dir), i.space.Name)
 	lacksAccount := slices.ContainsFunc(sorted.Keys(i.Bundle.Accounts), func(id string) bool { return directory.Accounts[id] == "" })
+	// a.Revives(b) returns a signing key that a trusts although b has removed it.
 	directoryCanWin := !lacksAccount && directory.Revives(i.Bundle) == ""
 	revivedKey := i.Bundle.Revives(directory)
 	if !directoryCanWin && revivedKey != "" {
@@ -134,13 +141,17 @@ func (i *importer) withDirectoryContract(info keydir.SpaceInfo) (record.Loaded, 
 	loaded := i.space.Loaded
 	rec := record.Record{SpaceInfo: info, Dir: i.space.Request.Dir, Space: loaded.Name}
 	lineage, err := keydir.Compare(loaded.Dir, loaded.Name, i.Bundle, env.Now())
-	if err != nil || lineage.Own.SameText(i.Bundle) && info.Limits == i.Bundle.Info.Limits {
+	if err != nil {
 		return loaded, i.Streams, err
+	}
+	if lineage.Own.SameText(i.Bundle) && info.Limits == i.Bundle.Info.Limits { // both have the same contract
+		return loaded, i.Streams, nil
 	}
 	if loaded.Contract, loaded.Topology, _, err = space.LoadProvisioned(env, record.Choice{}, rec); err != nil {
 		return loaded, nil, err
 	}
-	declared, err := resources.Declare(record.Limited(loaded.Contract, info), loaded.Topology, loaded.Name, 1)
+	const replicas = 1 // any number will do: only max_age is read
+	declared, err := resources.Declare(record.Limited(loaded.Contract, info), loaded.Topology, loaded.Name, replicas)
 	if err != nil {
 		return loaded, nil, err
 	}
@@ -173,7 +184,8 @@ func (i *importer) noteExpired() {
 	var names []string
 	for _, s := range slices.Concat(sorted.Values(i.Streams)...) {
 		age := s.Settings().MaxAge
-		if age > 0 && s.Settings().Storage != "memory" && s.State.Messages > 0 && i.space.Env.Now().Sub(s.State.FirstTime) > age {
+		hasMessagesOnDisk := s.Settings().Storage != "memory" && s.State.Messages > 0
+		if hasMessagesOnDisk && age > 0 && i.space.Env.Now().Sub(s.State.FirstTime) > age {
 			names = append(names, s.Name)
 		}
 	}

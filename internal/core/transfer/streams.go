@@ -74,7 +74,8 @@ func eachAccount(s *space.Space, wanted access, do func(*keydir.Account, *snapsh
 		return err
 	}
 	for _, a := range all {
-		if !a.Claims.Limits.IsJSEnabled() || s.Info.Callout && a.Account == keydir.CalloutAccount {
+		isCallout := s.Info.Callout && a.Account == keydir.CalloutAccount
+		if isCallout || !a.Claims.Limits.IsJSEnabled() {
 			continue
 		}
 		c, err := connectJetStream(s, a, wanted)
@@ -132,7 +133,8 @@ const (
 	slowLink = 50
 )
 
-// connectJetStream connects to an account's JetStream, whether the account is open or blocked. The caller closes the connection.
+// connectJetStream connects to an account's JetStream, as a new user. A blocked account admits no user, so the user then belongs to a temporary
+// account that imports the JetStream API. The caller closes the connection.
 func connectJetStream(s *space.Space, a *keydir.Account, wanted access) (*snapshot.Client, error) {
 	var transferTime time.Duration
 	for _, stream := range wanted.streams[a.Name] {
@@ -168,7 +170,7 @@ func connectJetStream(s *space.Space, a *keydir.Account, wanted access) (*snapsh
 	}
 	defer key.Wipe()
 	for _, subject := range wanted.subjects {
-		if subject != snapshot.Chunks {
+		if subject != snapshot.Chunks { // the data of a restore is exported to the blocked account, so it needs no prefix
 			subject = client.Prefix + subject
 		}
 		claims.Pub.Allow.Add(subject)

@@ -16,7 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// planAccounts compares the accounts with the servers' copies.
+// planAccounts compares the accounts with the servers' copies, and adds the differences to the plan. If the servers would reject the logins that
+// the plan needs, it first pushes the accounts as the directory has them.
 func (r *Rollout) planAccounts(edit space.AccountEdit) (*space.AccountPlan, error) {
 	s := r.space
 	accountPlan, err := space.PlanAccounts(s, edit)
@@ -40,13 +41,16 @@ func (r *Rollout) planAccounts(edit space.AccountEdit) (*space.AccountPlan, erro
 		otherDiffs := slices.DeleteFunc(slices.Clone(acc.Diff), func(line string) bool {
 			return strings.HasPrefix(line, "signing_keys") || strings.HasPrefix(line, "revocations")
 		})
+		needsWrite := acc.Change != keydir.None || acc.NotPushed
 		if acc.NotPushed && len(otherDiffs) > 0 {
 			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(otherDiffs))
-		} else if (acc.Change != keydir.None || acc.NotPushed) && !r.plan.Pending() {
+		} else if needsWrite && !r.plan.Pending() { // no other line of the plan explains the change
 			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(acc.Action(s.Loaded).Diff))
 		}
+		// acc.Kept has a line for each claim that another program added.
 		if slices.ContainsFunc(acc.Kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {
-			r.plan.Warn(apply.Note, apply.KindAccount, label, "another program added a signing key; it is kept, and the policy does not restrict its users")
+			r.plan.Warn(apply.Note, apply.KindAccount, label,
+				"another program added a signing key; it is kept, and the policy does not restrict its users")
 		}
 	}
 	return accountPlan, nil
@@ -58,7 +62,7 @@ func (r *Rollout) planSystem() (*space.SystemEdit, error) {
 	usersOf := func(profile string) []keydir.Issued {
 		return r.planner.Credentials(func(i keydir.Issued) bool { return i.Profile == profile && s.SignedBySystemKey(i) })
 	}
-	var rekeyed []string
+	var rekeyed []string // profiles that need a new key: a removed parameter is back, and old credentials still have its tag
 	for _, p := range apply.Profiles(s.Contract) {
 		if record.HasSystemKey(s.Contract, s.Topology, p) && r.planner.Revived(p.Name, usersOf(p.Name)) != "" {
 			rekeyed = append(rekeyed, p.Name)
@@ -73,16 +77,16 @@ func (r *Rollout) planSystem() (*space.SystemEdit, error) {
 			r.plan.Warn(apply.Repair, apply.KindAccount, action.Name, "a server has another version of the system account, so it needs a push")
 			continue
 		}
-		_, name, _ := strings.Cut(action.Name, "/")
+		_, name, _ := strings.Cut(action.Name, "/") // SPACE/PROFILE
 		if !r.planner.Edited(apply.KindProfile, r.planner.Renames.Of(name)) {
 			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+action.Action+"d")
 		}
 		users := usersOf(name)
-		if action.Action != provision.Update {
-			r.planner.Reissue(users, true, "the profile gets another signing key")
+		if keyReplaced := action.Action != provision.Update; keyReplaced { // its users' credentials stop working
+			r.planner.Reissue(users, keyReplaced, "the profile gets another signing key")
 			r.plan.Logins.Ended = append(r.plan.Logins.Ended, slice.Map(users, changelog.LoginOf)...)
 		} else if added := apply.NewParams(r.old, s.Contract, name); added != "" {
-			r.planner.Reissue(users, false, "the profile has the new parameter "+added)
+			r.planner.Reissue(users, keyReplaced, "the profile has the new parameter "+added)
 		}
 	}
 	return system, nil

@@ -28,18 +28,20 @@ func checkSigner(s *space.Space, all []space.AccountState) error {
 	return nil
 }
 
+// checkNewSize fails if the operator's key is in an ssh-agent, or will be, and the agent cannot sign an account JWT of that size.
 func checkNewSize(s *space.Space, account string, size int) error {
+	const revocations = 0 // the account is new
 	if s.Dir != nil {
-		return s.Dir.CheckSigner(account, size, 0)
+		return s.Dir.CheckSigner(account, size, revocations)
 	}
 	agent, err := s.Agent()
 	if err != nil {
 		return err
 	}
-	if key, err := agent.Reserve(keydir.ForOperator, keydir.OperatorPurpose); key == nil {
+	if key, err := agent.Reserve(keydir.ForOperator, keydir.OperatorPurpose); key == nil { // an error, or the operator's key will be a file
 		return err
 	}
-	return agent.CheckSize(account, size, 0)
+	return agent.CheckSize(account, size, revocations)
 }
 
 // rehearse plans a first apply before the directory is made, and returns the plan's error. Making the directory uses up a key of the ssh-agent.

@@ -56,7 +56,7 @@ type Rollout struct {
 
 // Plan implements [target.Target]. Unless the request is PlanOnly, a missing directory is made.
 func (t Target) Plan(req target.Request) (target.Rollout, error) {
-	if found := contract.AsFound(req.Policy); len(found) > 0 {
+	if found := contract.AsFound(req.Policy); len(found) > 0 { // users that the policy only describes, as they were found in a target
 		return nil, exit.Refused(&problem.Problem{Pos: found[0].Pos,
 			What: "user " + found[0].Name + " is as found, but a space directory has no such users",
 			Hint: "name the place where it was found, with --conf FILE or --nsc ACCOUNT"}, "")
@@ -73,7 +73,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 	}
 	where := show.Path(t.Dir)
 	if record.IsVacant(t.Dir) {
-		if _, err := jwtplan.CheckSize(req.Policy, 0); err != nil { // before the directory is made
+		if _, err := jwtplan.CheckSize(req.Policy, 0); err != nil { // before the directory is made; 0: max_payload is not known yet
 			return nil, err
 		}
 		if err := t.rehearse(req); err != nil {
@@ -134,6 +134,7 @@ func (r *Rollout) planAll(added []string) (err error) {
 	if r.revokedBefore, err = r.planUsers(); err != nil {
 		return err
 	}
+	// Reclaim overwrites the scopes that another program has changed.
 	edit := space.AccountEdit{Reclaim: true, Added: added, Dropped: r.planner.Dropped, Revoked: r.planner.Revoke}
 	if r.accounts, err = r.planAccounts(edit); err != nil {
 		return err
@@ -180,7 +181,7 @@ func lastApplied(rec record.Record) (*contract.Contract, error) {
 			"restore "+show.Path(filepath.Join(rec.Dir, rec.Contract))+" from a backup or from version control")
 	case record.ManagedByApply(rec):
 		return old, nil
-	case err != nil || !old.Policy:
+	case err != nil || !old.Policy: // provision space has deployed it, and not from a policy that can be read
 		return nil, exit.Refused(fmt.Errorf("space %s was provisioned with the contract %s", rec.Space, rec.Contract),
 			"give the policy another name, or name another directory with --dir")
 	}
@@ -246,8 +247,8 @@ func (r *Rollout) planStores(stores *target.Stores, withoutStores []string) (rep
 	space.CacheSigningKeys(s.Env) // each batch of stores needs the account's signing key, which apply never replaces
 	wanted := s.Stores()
 	wanted.Single = s.Dir == nil || s.Servers.Broker != nil // the server is embedded, so only the directory's own stores change
-	wanted.Servers = len(s.Servers.Examined())
-	if wanted.Single {
+	wanted.Servers = len(s.Servers.Examined())              // the servers that have passed the doctor
+	if wanted.Single {                                      // its stores in memory are lost when this run ends
 		if stores.Fleeting, err = space.InMemory(s.Loaded); err != nil {
 			return 0, err
 		}
@@ -260,6 +261,7 @@ func (r *Rollout) planStores(stores *target.Stores, withoutStores []string) (rep
 		replicas = wanted.Replicas
 	}
 	r.checkStoreLimits(stores, replicas, err)
+	// In an urgent plan, Refuse turns err into a line of the plan. If Compare has failed, AssessUnseen judges the change without the stores.
 	return replicas, cmp.Or(stores.Refuse(err), stores.AssessUnseen(r.req.Offline))
 }
 
@@ -284,12 +286,17 @@ func (r *Rollout) Apply() error {
 	s := r.space
 	begin := func() error { return r.state.Begin(r.req) }
 	recordPolicy := func() error { return r.state.Record(r.req) }
-	err := target.InTurn(r.planner.PrepareOut, s.Servers.Fitness.Record, begin, r.writeListedUsers, r.renameMinted, r.writeAccounts, r.writeKeys,
-		recordPolicy, s.WriteRecord, s.WriteConfig, s.Servers.Record, r.system.Store, s.Servers.PushAndVerify, r.issueUsers, r.stores.Apply)
+	err := target.InTurn(
+		r.planner.PrepareOut, s.Servers.Fitness.Record, begin, // make the output folder, log the doctor's result, and note that a run has begun
+		r.writeListedUsers, r.renameMinted, r.writeAccounts, r.writeKeys, // store the users, the accounts and the seeds
+		recordPolicy, s.WriteRecord, s.WriteConfig, s.Servers.Record, // store the policy, space.yaml, server.conf and the list of servers
+		r.system.Store, s.Servers.PushAndVerify, // store the system account, and push all accounts
+		r.issueUsers, r.stores.Apply) // write the credentials, and change the streams and consumers
 	r.plan.Applied = err == nil
 	return err
 }
 
+// writeAccounts records the revocations, and stores the accounts in the directory.
 func (r *Rollout) writeAccounts() error {
 	s := r.space
 	revoked := r.accounts.Edit.Revoked
@@ -297,7 +304,7 @@ func (r *Rollout) writeAccounts() error {
 	if err := s.Update(func(accounts.Locked) error { return s.Dir.RecordRevoked(s.Name, users, revoked, s.Env.Now()) }); err != nil {
 		return err
 	}
-	if len(r.planner.Orders)+len(users)+len(r.planner.Diff) > 0 {
+	if len(r.planner.Orders)+len(users)+len(r.planner.Diff) > 0 { // raise the revision, so that other copies of the directory notice the change
 		if err := r.accounts.Revise(); err != nil {
 			return err
 		}
@@ -305,7 +312,7 @@ func (r *Rollout) writeAccounts() error {
 	if err := r.accounts.Write(); err != nil || s.Provisioned() {
 		return err
 	}
-	return s.Dir.BeginIssued(s.Name)
+	return s.Dir.BeginIssued(s.Name) // a new space: its record of credentials is complete from the start
 }
 
 func (r *Rollout) writeKeys() error {
@@ -332,12 +339,16 @@ func (r *Rollout) Conclude() error {
 	if err := s.MissedServers(); err != nil {
 		return err
 	}
-	r.plan.Counted = len(s.Servers.Examined()) > 0
+	r.plan.Counted = len(s.Servers.Examined()) > 0 // the list of servers is complete only if the doctor ran
 	if err := r.verifyCallout(); err != nil {
 		return err
 	}
-	if err := r.stores.Conclude(); err != nil || !r.plan.Applied || len(r.planner.LockedOut) == 0 {
+	if err := r.stores.Conclude(); err != nil {
 		return err
+	}
+	lockedOut := r.plan.Applied && len(r.planner.LockedOut) > 0 // users were removed, or their credentials may have leaked
+	if !lockedOut {
+		return nil
 	}
 	done := "the recorded credentials of " + apply.Names(sorted.Set(r.planner.LockedOut)) + " are revoked"
 	return condition.FailureAfter(s.Facts(), condition.RevokeByRecord, done)

@@ -117,12 +117,12 @@ func calloutSpec(s *space.Space, callout *calloutsetup.Operator, name string) sp
 	isCallout := name == keydir.CalloutAccount
 	spec := space.NewSpecBuilder(s.Env, s.Loaded, space.AccountEdit{}).Spec(name)
 	spec.MayBeNew = isCallout
-	spec.Keep = !isCallout
+	spec.Keep = !isCallout // leave the other claims as the directory last wrote them
 	spec.Claims = func(c *jwt.AccountClaims) {
 		c.SigningKeys.Remove(callout.Record.Retired...)
 		if isCallout {
 			c.SigningKeys.Add(callout.Issuer())
-			callout.Delegate(c)
+			callout.Delegate(c) // makes the servers hand this account's logins to the service
 		} else if key := callout.Record.Signers[name]; key != "" {
 			c.SigningKeys.Add(key)
 		}
@@ -152,11 +152,11 @@ func planCalloutAccounts(s *space.Space, callout *calloutsetup.Operator, plan *c
 func planSentinel(s *space.Space, want calloutsetup.Request, plan *calloutsetup.Plan) error {
 	_, owner, err := s.Dir.DefaultSentinel()
 	switch {
-	case err != nil || !want.MQTT:
+	case err != nil || !want.MQTT: // nothing to check
 	case owner != "" && owner != s.Name:
 		return exit.Refused(fmt.Errorf("MQTT logins need default_sentinel, but a server has only one and space %s uses it", owner),
 			"take the MQTT profiles out of the rules of one space")
-	case s.Servers.Broker == nil || want.Offline:
+	case s.Servers.Broker == nil || want.Offline: // servers other than the embedded one must load the setting
 		plan.Note("MQTT logins work only on a server that has loaded default_sentinel: restart broker run, or use broker config again")
 	}
 	return err
@@ -178,6 +178,7 @@ func (r *calloutRollout) Apply() error {
 	defer key.Wipe()
 	store := func(c keydir.Callout) error { return s.Dir.WriteCallout(s.Name, c) }
 	push := space.NewAccountPlan(s, r.accounts...).Sync
+	// Commit writes the service's files, then calls store, and then the last function, which stores and pushes the accounts.
 	return r.callout.Commit(account.Public, key, store, func() error { return target.InTurn(s.WriteRecord, r.writeAdmin, push, s.Servers.Record) })
 }
 

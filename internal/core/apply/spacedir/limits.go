@@ -27,12 +27,14 @@ var whenLowered = map[string]string{
 
 // planLimits warns of lowered limits, and refuses storage limits that the server cannot reserve.
 func (r *Rollout) planLimits(all []space.AccountState) error {
-	total, added := map[string]int64{}, map[string]int64{}
+	total := map[string]int64{} // by limit: the sum over the accounts
+	added := map[string]int64{} // by limit: the largest increase in one account
 	for _, acc := range all {
 		enforced := enforcedClaims(acc)
 		for key, limit := range r.space.Topology.Limits[acc.Name] {
 			oldLimit := *jwtplan.LimitIn(enforced, key)
-			if acc.Stored != nil && (oldLimit < 0 || limit.Value < oldLimit) {
+			lowered := oldLimit < 0 || limit.Value < oldLimit // a negative limit means no limit
+			if acc.Stored != nil && lowered {
 				r.plan.Warn(apply.Note, apply.KindAccount, acc.Name, "the limit on "+key+" is lowered: "+whenLowered[key])
 			}
 			total[key] = contract.Sum(total[key], max(oldLimit, limit.Value)) // the higher limit: an account that lowers its limit may be pushed last
@@ -40,10 +42,11 @@ func (r *Rollout) planLimits(all []space.AccountState) error {
 		}
 	}
 	for _, key := range sorted.Keys(space.StorageSetting) {
-		_, before := r.old.Reserved(key)
+		_, before := r.old.Reserved(key) // what the stores reserve in the accounts that have no such limit
 		_, after := r.space.Contract.Reserved(key)
-		grows := added[key] > 0 || total[key] > 0 && after > before
-		if grows && r.space.Dir != nil && !r.space.Request.Offline {
+		grows := added[key] > 0 || (total[key] > 0 && after > before)
+		canAskServer := r.space.Dir != nil && !r.space.Request.Offline
+		if grows && canAskServer {
 			if err := r.checkRoom(key, total[key], added[key]); err != nil {
 				return err
 			}
@@ -73,11 +76,12 @@ func (r *Rollout) checkRoom(key string, total, added int64) error {
 	}
 	others, err := r.space.Dir.ClaimsOutside(r.space.Name)
 	otherSpaces, _ := space.SumOfLimits(others, key)
-	limited, unlimited := r.space.Contract.Reserved(key)
+	limited, unlimited := r.space.Contract.Reserved(key) // bytes that the stores reserve, in accounts with and without this limit
 	room := rooms[key]
-	atStart := contract.Sum(total, otherSpaces, max(unlimited, room.Reserved-limited))
-	atPush := contract.Sum(room.Reserved, added)
-	if need := max(atStart, atPush); need >= room.Max { // for an account that had no limit, the server wants one byte more
+	atStart := contract.Sum(total, otherSpaces, max(unlimited, room.Reserved-limited)) // what the server reserves after a restart
+	atPush := contract.Sum(room.Reserved, added)                                       // what it reserves when it gets the new JWT
+	// Equal is too much: for an account that had no limit, the server wants one byte more.
+	if need := max(atStart, atPush); need >= room.Max {
 		r.plan.Warn(apply.Refused, apply.KindPolicy, r.space.Name, fmt.Sprintf("refused: the server would reserve %d bytes of %s for the limits of all "+
 			"accounts and for streams, and must stay below %d: raise its %s, or lower some limits in a run of their own", need, key, room.Max,
 			space.StorageSetting[key]))
@@ -96,7 +100,8 @@ func (r *Rollout) checkStoreLimits(stores *target.Stores, replicas int, failure 
 				"raise its limit on streams, or delete one that is not in the policy", account, n, limit.Value))
 		}
 	}
-	if failure != nil && r.old != nil && r.old.Topologies[0].Limits != nil {
+	hadLimits := r.old != nil && r.old.Topologies[0].Limits != nil
+	if failure != nil && hadLimits { // tell the plan whether a limit may be why the stores cannot be reached
 		accountChanges := slices.ContainsFunc(r.planner.Diff, func(i apply.Item) bool { return i.Kind == apply.KindAccount })
 		r.plan.AtLimit = connect.AccountFull(failure) || accountChanges
 	}

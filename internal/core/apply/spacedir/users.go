@@ -30,7 +30,7 @@ func (r *Rollout) planProfiles() (newKeys []nkeys.KeyPair, err error) {
 	p.AddKeys(s.Info.Scoped...)
 	p.MaxJWT = s.Servers.MaxPayload()
 	p.Usable = s.HasSeedOf
-	p.OwnSystemKeys = true
+	p.OwnSystemKeys = true // planSystem plans the keys in the system account, so the planner must not
 	p.NewKey = func(profile string) (string, error) {
 		key, public, err := s.NewScopedKey(profile)
 		if err == nil {
@@ -52,6 +52,7 @@ func (r *Rollout) readAccounts() error {
 	if err != nil {
 		return err
 	}
+	// Begin with the users in the system account. The loop below adds the valid credentials of the space's accounts.
 	p.Issued = slices.DeleteFunc(slices.Clone(records), func(i keydir.Issued) bool { return !s.SignedBySystemKey(i) })
 	p.System = s.Dir.SystemAccount()
 	byAccount := slice.Group(records, func(i keydir.Issued) string { return i.Account })
@@ -69,7 +70,9 @@ func (r *Rollout) readAccounts() error {
 			}
 		}
 		for _, key := range sorted.Keys(acc.Claims.SigningKeys) {
-			if scope := jwtplan.ScopeIn(acc.Claims, key); scope != nil && strings.HasPrefix(scope.Role, s.Name+"/") && !p.Recorded(key) {
+			scope := jwtplan.ScopeIn(acc.Claims, key)
+			ofThisSpace := scope != nil && strings.HasPrefix(scope.Role, s.Name+"/")
+			if ofThisSpace && !p.Recorded(key) {
 				p.Dropped = append(p.Dropped, key)
 			}
 		}
@@ -86,23 +89,27 @@ func (r *Rollout) planUsers() (revoked map[string]bool, err error) {
 	if err := r.readListedUsers(); err != nil {
 		return nil, err
 	}
-	if !r.planner.Roster.InUse && r.old != nil && len(r.old.Users) > 0 && !r.req.Force {
+	roster := r.planner.Roster // the content of users.json: the listed users and their credentials
+	hadListedUsers := r.old != nil && len(r.old.Users) > 0
+	fileMissing := hadListedUsers && !roster.InUse
+	if fileMissing && !r.req.Force {
 		return nil, exit.Refused(errors.New("users.json is missing, so the listed users' credentials cannot be revoked"), keydir.LostRosterHint)
 	}
 	revoked = map[string]bool{}
-	r.planner.LosesRenewals = true
-	for _, user := range r.planner.Roster.Users {
+	r.planner.LosesRenewals = true // a restore can drop the record of a renewal, so a revocation must be dated now to cover it
+	for _, user := range roster.Users {
 		revoked[minted.ID(user.Newest())] = user.Revoked
 	}
-	r.planner.RenameUsers(r.planner.Roster)
-	r.planner.KeepUnrevoked()
-	var unrecorded keydir.Gap
+	// Bring the roster up to date before PlanUsers compares it with the policy.
+	r.planner.RenameUsers(roster)
+	r.planner.KeepUnrevoked() // puts back the users that a killed run removed but did not revoke
+	var unrecorded keydir.Gap // the period whose records were lost, such as between a backup and its restore
 	if r.space.Provisioned() {
 		if unrecorded, err = r.space.Dir.Gap(r.space.Name); err != nil {
 			return nil, err
 		}
 	}
-	if err := r.planner.RecoverUsers(unrecorded); err != nil {
+	if err := r.planner.RecoverUsers(unrecorded); err != nil { // puts back the credentials that were delivered in that period
 		return nil, err
 	}
 	return revoked, r.planner.PlanUsers()
@@ -114,8 +121,11 @@ func (r *Rollout) readListedUsers() (err error) {
 	if s.Dir == nil {
 		return nil
 	}
-	if p.Roster, err = s.Dir.Roster(s.Name); err != nil || len(p.Roster.Users)+len(p.Roster.Ended) == 0 {
+	if p.Roster, err = s.Dir.Roster(s.Name); err != nil {
 		return err
+	}
+	if len(p.Roster.Users)+len(p.Roster.Ended) == 0 { // there are no current and no former users
+		return nil
 	}
 	for _, acc := range sorted.Values(p.Accounts) {
 		serverJWTs, err := s.Servers.JWTsOf(acc.Claims.Subject)
@@ -124,7 +134,7 @@ func (r *Rollout) readListedUsers() (err error) {
 		}
 		for _, token := range serverJWTs {
 			if claims, err := jwt.DecodeAccountClaims(token); err == nil { // planAccounts reports JWTs that do not decode
-				acc.Held = append(acc.Held, claims)
+				acc.Held = append(acc.Held, claims) // Held is the servers' versions of the account
 			}
 		}
 	}
@@ -151,6 +161,7 @@ func userSigners(s *space.Space) func(jwtplan.SignerID) (*jwtplan.Signer, error)
 		}
 		defer key.Wipe()
 		issuer, err := credential.IssuerFrom(key, acc.Public)
+		// When the JWT of the operator or of the account expires, no user can log in any more.
 		end := jwtplan.EndOfLogins(s.Servers.Set.Links(), keydir.OperatorOf(s.Dir), acc.Claims)
 		return &jwtplan.Signer{Issuer: issuer, Revoked: acc.Claims.Revocations, End: end}, err
 	}
@@ -180,7 +191,8 @@ func (r *Rollout) writeListedUsers() error {
 			return err
 		}
 		for _, name := range sorted.Keys(current.Users) {
-			if !current.Users[name].Revoked || r.revokedBefore[minted.ID(current.Users[name].Newest())] {
+			revokedSincePlan := current.Users[name].Revoked && !r.revokedBefore[minted.ID(current.Users[name].Newest())]
+			if !revokedSincePlan {
 				continue
 			}
 			if slices.ContainsFunc(p.Orders, func(o jwtplan.UserOrder) bool { return o.Name == p.Renames.Of(name) }) {
