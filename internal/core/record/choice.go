@@ -21,6 +21,9 @@ import (
 )
 
 // Choice names a contract and its topology. Empty fields default to the space's record.
+//
+// The loaders build on each other: [LoadContract] takes a name or a path, [LoadIn] adds a policy's environment, [Choice.Load] adds the
+// record's defaults and the topology, and [Choice.LoadFor] first finds the record.
 type Choice struct {
 	Contract    string // an embedded name, a policy file or a directory
 	Topology    string
@@ -28,8 +31,8 @@ type Choice struct {
 	Default     string // contract to use if neither Contract nor the record names one
 }
 
-// Digest identifies the content of the files from which [Choice.Load] reads the contract. It omits the base of an overlay, which is embedded and
-// cannot change. It ignores unreadable files, because Load reports them.
+// Digest identifies the content of the files from which [Choice.Load] reads the contract. For an overlay (a contract that extends an embedded
+// one) it omits the base, which cannot change. It ignores unreadable files, because Load reports them.
 func Digest(choice Choice, rec Record) string {
 	path := cmp.Or(choice.Contract, OrStored(rec).Contract, choice.Default)
 	if BuiltIn(path) {
@@ -55,7 +58,7 @@ func (choice Choice) Changes(dir, name string) bool {
 func LoadContract(name string) (*contract.Contract, error) {
 	embedded := matrix.EmbeddedNames()
 	if slices.Contains(embedded, name) {
-		return ahead.Embedded(name)
+		return ahead.Embedded(name) // like matrix.Embedded, but the program may have begun to load it at its start
 	}
 	info, err := os.Stat(name)
 	switch {
@@ -113,8 +116,9 @@ func (choice Choice) Load(rec Record) (*contract.Contract, *contract.Topology, e
 // TopologyOf returns the topology of c that the choice names, or else the topology that the record names.
 func TopologyOf(choice Choice, c *contract.Contract, rec Record) (*contract.Topology, error) {
 	topology, ok := c.Topology(cmp.Or(choice.Topology, rec.Topology))
-	if !ok && choice.Topology == "" && choice.Contract != "" && choice.Contract != rec.Contract {
-		topology, ok = c.Topology("") // the recorded topology belongs to another contract; provisioning reports the mismatch later
+	otherContract := choice.Contract != "" && choice.Contract != rec.Contract
+	if !ok && choice.Topology == "" && otherContract {
+		topology, ok = c.Topology("") // the default, since the recorded topology is another contract's; provisioning reports the mismatch later
 	}
 	switch {
 	case ok:
@@ -145,7 +149,7 @@ func LoadIn(name, environment string) (*contract.Contract, error) {
 // load is like [LoadIn]. If environment is "", load uses the environment that apply has recorded for the policy at this place.
 func (p Place) load(name, environment string) (*contract.Contract, error) {
 	files, err := policyfiles.Read(name)
-	if err != nil || BuiltIn(name) {
+	if isPolicyFile := err == nil && !BuiltIn(name); !isPolicyFile {
 		c, err := LoadContract(name)
 		if err != nil {
 			return nil, err

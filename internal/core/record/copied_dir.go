@@ -55,7 +55,8 @@ func (c *Copy) newContractPath(rec Record) string {
 	for _, base := range []struct{ old, current string }{{c.from, c.dir.Path()}, {filepath.Dir(c.from), filepath.Dir(c.dir.Path())}} {
 		rel, err := filepath.Rel(base.old, rec.Contract)
 		path := filepath.Join(base.current, rel)
-		if err != nil || strings.HasPrefix(rel, "..") || path == rec.Contract {
+		wasInside := err == nil && !strings.HasPrefix(rel, "..")
+		if !wasInside || path == rec.Contract {
 			continue
 		}
 		if c.hasContract(path, rec) {

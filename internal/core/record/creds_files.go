@@ -25,11 +25,16 @@ var skippedFolders = []string{"jetstream", "resolver", "keys", "issued"}
 func CredsFiles(dir string) ([]CredsFile, error) {
 	var out []CredsFile
 	err := filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
-		if err == nil && e.IsDir() && path != dir && slices.Contains(skippedFolders, e.Name()) {
+		if err != nil {
+			return err
+		}
+		isSubfolder := e.IsDir() && path != dir
+		if isSubfolder && slices.Contains(skippedFolders, e.Name()) {
 			return filepath.SkipDir
 		}
-		if err != nil || e.IsDir() || source.Junk(e.Name()) || !strings.HasSuffix(path, ".creds") {
-			return err
+		isCreds := strings.HasSuffix(path, ".creds") && !source.Junk(e.Name()) // junk is what an editor or a file system leaves behind
+		if e.IsDir() || !isCreds {
+			return nil
 		}
 		name, err := filepath.Rel(dir, path)
 		if err != nil {

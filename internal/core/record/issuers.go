@@ -37,6 +37,7 @@ func Issuers(d *keydir.Dir, name string, now time.Time) (issuer.Expected, error)
 			want.Accounts = append(want.Accounts, a.Public)
 		}
 	}
+	// From adds what the records in the space's folder say.
 	return want.From(target.State{Home: Home(d.Path()), Policy: name}), err
 }
 

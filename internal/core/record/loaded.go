@@ -37,7 +37,9 @@ func (s Loaded) Record() Record { return Record{SpaceInfo: s.Info, Dir: s.Dir.Pa
 
 // AccountLabel returns the name of an account as plans print it.
 func (s Loaded) AccountLabel(account string) string {
-	if len(s.Topology.Accounts) > 1 && account != "" || s.Info.Callout && account == keydir.CalloutAccount {
+	oneOfSeveral := len(s.Topology.Accounts) > 1 && account != ""
+	isCallout := s.Info.Callout && account == keydir.CalloutAccount
+	if oneOfSeveral || isCallout {
 		return s.Name + "/" + account
 	}
 	return s.Name

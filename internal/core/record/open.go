@@ -63,7 +63,7 @@ func OpenWith(open func(string) (*keydir.Dir, error), dir, name string) (*keydir
 		name = names[0]
 	}
 	rec, err := ReadIn(d, dir, name)
-	if err != nil || rec.Contract != "" {
+	if exists := rec.Contract != ""; err != nil || exists {
 		return d, rec, err
 	}
 	names, err := d.Spaces()

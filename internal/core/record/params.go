@@ -77,7 +77,7 @@ func (params Params) Input(p *contract.Profile, space string) (compile.Input, er
 	if err != nil {
 		return in, exit.Usage(err, "")
 	}
-	for name := range set {
+	for name := range set { // an overridden value no longer has a position in a file
 		for path := range in.Pos {
 			if path == name || strings.HasPrefix(path, name+".") {
 				delete(in.Pos, path)

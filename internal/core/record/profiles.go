@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// FindProfile returns the named profile, or a usage error with a suggestion.
+// FindProfile returns the named profile, or a usage error with a suggestion. It refuses a profile that the policy declares with as_found.
 func FindProfile(c *contract.Contract, name string) (*contract.Profile, error) {
 	if contract.FoundProfile(c, name) != nil {
 		return nil, exit.Refused(fmt.Errorf("profile %s is as found, and so grants nothing", name),
@@ -53,12 +53,12 @@ const (
 )
 
 // Ledgered reports whether a profile is untrusted and has a principal. If the space has an authority plane, only the plane may issue credentials of
-// such a profile, and it enters them in its ledger.
+// such a profile, and it enters them in its ledger, the list of the credentials that it has issued.
 func Ledgered(p *contract.Profile) bool {
 	return p.Trust == contract.TrustUntrusted && slices.Contains(p.Tags, Principal)
 }
 
-// OfInstance reports whether a profile belongs to an instance of an endpoint. The plane also gates such credentials and has them in its ledger.
+// OfInstance reports whether a profile belongs to an instance of an endpoint. The plane controls such credentials too, and has them in its ledger.
 func OfInstance(p *contract.Profile) bool {
 	return slices.Contains(p.Tags, Endpoint) && slices.Contains(p.Tags, Instance) && !slices.Contains(p.Tags, "uid")
 }

@@ -28,8 +28,10 @@ func ContractOf(r Record) (*contract.Contract, error) {
 		return matrix.LoadFile(show.Relative(filepath.Join(r.Dir, r.Contract)))
 	}
 	r = OrStored(r)
-	if info, err := os.Stat(r.Contract); filepath.IsAbs(r.Contract) && (err != nil || info.IsDir()) {
-		if err := statContract(r.Contract); err != nil && !errors.Is(err, fs.ErrPermission) {
+	info, err := os.Stat(r.Contract)
+	isPolicyFile := err == nil && !info.IsDir()
+	if filepath.IsAbs(r.Contract) && !isPolicyFile {
+		if err := statContract(r.Contract); err != nil && !errors.Is(err, fs.ErrPermission) { // loading reports a denied permission
 			return nil, ErrContractMoved(r)
 		}
 	}

@@ -53,7 +53,8 @@ func (choice Choice) LoadFor(p Place, absence Absence) (*contract.Contract, *con
 		return nil, nil, "", err
 	}
 	rec, err := Read(dir, space)
-	if err == nil && rec.Contract == "" && (absence == MustExist || len(names) > 0) {
+	missing := err == nil && rec.Contract == ""
+	if mustExist := absence == MustExist || len(names) > 0; missing && mustExist {
 		err = NoSpace(dir, space, names)
 	}
 	if err != nil {

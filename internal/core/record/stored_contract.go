@@ -17,7 +17,8 @@ import (
 
 // ContractFiles reads a policy file, or the files of a contract. It skips unreadable files, because loading the contract reports them.
 func ContractFiles(path string) (texts map[string][]byte, policy bool) {
-	if info, err := os.Stat(path); err != nil || info.IsDir() || BuiltIn(path) {
+	info, err := os.Stat(path)
+	if isPolicyFile := err == nil && !info.IsDir() && !BuiltIn(path); !isPolicyFile {
 		texts, _ = matrix.Files(path)
 		return texts, false
 	}

@@ -16,10 +16,13 @@ func Adjustable(r *contract.Resource) bool {
 		limit, _ := r.Config[key].(int64)
 		return limit > 0 && !slices.Contains(r.Protect, key)
 	}
-	return r.WhenFull != "" || r.Update && !r.Bucket && unprotected("max_bytes") && unprotected("max_age")
+	updatableStream := r.Update && !r.Bucket
+	bothLimitsFree := unprotected("max_bytes") && unprotected("max_age")
+	return r.WhenFull != "" || updatableStream && bothLimitsFree
 }
 
-// Limited returns the contract with a space's stream limits applied.
+// Limited returns the contract with a space's stream limits applied. A stream keeps its max_bytes if the plane limits its size instead
+// (--shares), and keeps its max_age if it refuses new messages when it is full.
 func Limited(c *contract.Contract, info keydir.SpaceInfo) *contract.Contract {
 	limits := info.Limits
 	if limits == (keydir.Limits{}) {

@@ -70,7 +70,8 @@ func (p *AccountPlan) WithoutStores() []string {
 	s := p.space
 	found := s.Servers.Primary.Census
 	hasJetStream := func(server *census.Server) bool { return server.JetStream }
-	if found != nil && len(s.Contract.Resources) == 0 && !slices.ContainsFunc(found.Servers, hasJetStream) {
+	serversLackJetStream := found != nil && !slices.ContainsFunc(found.Servers, hasJetStream)
+	if serversLackJetStream && len(s.Contract.Resources) == 0 {
 		return s.Topology.Accounts
 	}
 	unknown := slice.Filter(p.Accounts, func(acc AccountState) bool { return acc.unknown })
@@ -82,8 +83,10 @@ func (p *AccountPlan) WithoutStores() []string {
 func (p *AccountPlan) CatchUp(push func() error) (*AccountPlan, error) {
 	s := p.space
 	rejected := func(acc AccountState) bool {
-		distrusted := slices.ContainsFunc(acc.Spec.Held, s.Servers.Primary.Distrusts)
-		return acc.lacksSigningKey() || distrusted || acc.deleted && !s.Request.PlanOnly
+		serverJWTs := acc.Spec.Held
+		distrusted := slices.ContainsFunc(serverJWTs, s.Servers.Primary.Distrusts)
+		deleted := acc.deleted && !s.Request.PlanOnly // in a plan, accountActions reports a deleted account
+		return acc.lacksSigningKey() || distrusted || deleted
 	}
 	if !slices.ContainsFunc(p.Accounts, rejected) {
 		return p, nil
@@ -102,7 +105,8 @@ func (p *AccountPlan) CatchUp(push func() error) (*AccountPlan, error) {
 // change of the listed users or of the contract. Revise does nothing if the servers could not get the new JWT.
 func (p *AccountPlan) Revise() error {
 	s := p.space
-	if !s.Provisioned() || s.Request.Offline || s.Servers.Primary.TakesNoPush() {
+	cannotPush := s.Request.Offline || s.Servers.Primary.TakesNoPush()
+	if !s.Provisioned() || cannotPush {
 		return nil
 	}
 	spec := p.Accounts[0].Spec
@@ -110,8 +114,8 @@ func (p *AccountPlan) Revise() error {
 	return WriteAccounts(s, spec)
 }
 
-// Write stores the JWT of each account in the directory. It makes two passes, because an import needs a token from the exporting account,
-// which the first pass may only just create or give a new key.
+// Write stores the JWT of each account in the directory. It makes two passes, because an import needs an activation JWT from the exporting
+// account, which the first pass may only just create or give a new key.
 func (p *AccountPlan) Write() error {
 	specs := slice.Map(p.Accounts, func(acc AccountState) Spec { return acc.Spec })
 	return WriteAccounts(p.space, slices.Concat(specs, specs)...)

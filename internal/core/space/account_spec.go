@@ -24,8 +24,8 @@ type AccountEdit struct {
 	Added     []string                    // accounts that a policy adds to its space
 	Dropped   []string                    // scoped signing keys to remove
 	Keep      bool                        // change no grant, limit or export: the contract's file may not be what was last provisioned
-	Reclaim   bool                        // see [keydir.AccountSpec]
-	Adopt     bool                        // see [keydir.AccountSpec]
+	Reclaim   bool                        // overwrite the scopes of the directory's signing keys, even if another program has changed them
+	Adopt     bool                        // continue even if the servers have a revision that another copy of the directory wrote
 
 	onlyScoped string // with Keep: the scoped key whose template is compiled all the same
 }

@@ -27,7 +27,7 @@ type AccountState struct {
 	NotPushed bool               // some server has another JWT than the directory, or none
 
 	unknown bool // no server knows the account
-	deleted bool // see [accounts.Writer.Deleted]
+	deleted bool // a server still has the JWT loaded, but no resolver stores it; the server refuses its users
 }
 
 // InspectAccount plans the change of one account. It reads the directory and the servers, and changes nothing.
@@ -43,8 +43,8 @@ func InspectAccount(s *Space, name string, spec Spec) (AccountState, error) {
 	if err := errors.Join(err, spec.claimsError()); err != nil {
 		return acc, err
 	}
-	// space.yaml is written after the accounts, so the JWT was lost. A new account would orphan the data, and old credentials would still work.
-	if plan.Change == keydir.Create && s.Provisioned() && !spec.MayBeNew {
+	mustExist := s.Provisioned() && !spec.MayBeNew // space.yaml is written after the accounts
+	if plan.Change == keydir.Create && mustExist { // a new account would orphan the data, and old credentials would still work
 		dir := show.Path(s.Request.Dir)
 		return acc, exit.Refused(fmt.Errorf("space %s was provisioned, but the JWT of its account %s is missing from %s", s.Name, name, dir),
 			"restore it from a backup; the broker's copy is in "+filepath.Join(dir, "resolver"))
@@ -53,7 +53,7 @@ func InspectAccount(s *Space, name string, spec Spec) (AccountState, error) {
 	acc.Diff = plan.Diff
 	acc.Kept = slice.Map(plan.Kept, func(path string) string { return "kept: " + path })
 	if plan.Adopt { // a server has the right JWT already
-		acc.NotPushed = len(acc.Spec.Held) > 1
+		acc.NotPushed = len(acc.Spec.Held) > 1 // the JWTs are distinct, so another server has a different one, or none
 	}
 	return acc, nil
 }

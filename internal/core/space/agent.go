@@ -18,6 +18,7 @@ func (s *Space) Agent() (*keydir.Agent, error) {
 	if s.plannedAgent == nil {
 		s.plannedAgent = keydir.NewAgent(s.Env.offer)
 	}
+	// The directory does not exist yet, so its operator will take a key before the space does.
 	_, err := s.plannedAgent.Reserve(keydir.ForOperator, keydir.OperatorPurpose)
 	return s.plannedAgent, err
 }
@@ -44,7 +45,7 @@ func (s *Space) NewScopedKey(name string) (nkeys.KeyPair, string, error) {
 	return key, public, err
 }
 
-// reserveAgentKeys fails unless the agent has the keys for a new account.
+// reserveAgentKeys fails unless the ssh-agent, if one is used, has the keys for a new account.
 func reserveAgentKeys(s *Space, spec keydir.AccountSpec) error {
 	a, err := s.Agent()
 	if err != nil {

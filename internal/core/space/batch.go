@@ -59,7 +59,10 @@ func (b *Batch) hasBroker() bool { return b != nil && b.broker != nil }
 // takeBroker moves the embedded broker that s started, and the directory's lock, from s to the batch.
 func (b *Batch) takeBroker(s *Space) {
 	if b != nil {
-		b.broker, b.dir, b.unlock, s.ReleaseLock = s.Servers.Broker, s.Dir, s.ReleaseLock, nil
+		b.broker = s.Servers.Broker
+		b.dir = s.Dir
+		b.unlock = s.ReleaseLock
+		s.ReleaseLock = nil
 	}
 }
 
@@ -84,7 +87,8 @@ func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) err
 	return do(s)
 }
 
-// Holders opens a space without keeping the directory's lock. Only [ProvisionHolder] may be called on the space. The caller closes it.
+// Holders opens a space to provision the durables of its users (the holders), without keeping the directory's lock. Only [ProvisionHolder]
+// may be called on the space. The caller closes it.
 func (b *Batch) Holders(req Request) (*Space, error) {
 	b.editing.Lock()
 	defer b.editing.Unlock()
@@ -92,7 +96,7 @@ func (b *Batch) Holders(req Request) (*Space, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !req.PlanOnly {
+	if !req.PlanOnly { // record the servers now, while the directory is still locked
 		if err := s.Servers.Record(); err != nil {
 			s.Close()
 			return nil, err

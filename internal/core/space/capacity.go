@@ -21,7 +21,8 @@ func CapacitiesOf(snapshot *doctor.Snapshot) (all []provision.Capacity) {
 			continue
 		}
 		js := a.Data.JetStream
-		unreserved := map[string]int64{"file": Room(js.MaxStore, 0, js.ReservedStore), "memory": Room(js.MaxMemory, 0, js.ReservedMemory)}
+		const used = 0 // only reservations count here
+		unreserved := map[string]int64{"file": Room(js.MaxStore, used, js.ReservedStore), "memory": Room(js.MaxMemory, used, js.ReservedMemory)}
 		all = append(all, provision.Capacity{Server: a.Server.Name, Clustered: js.Meta != nil, Cluster: a.Server.Cluster, Tags: a.Data.Tags,
 			Unreserved: unreserved, MostDuplicates: js.MostDuplicates, MostAckPending: int64(js.MostAckPending), MostBatch: int64(js.MostBatch)})
 	}

@@ -18,7 +18,7 @@ type Change struct {
 	Reached func() []string
 	// Missed returns why a server may lack the applied change. It may be nil.
 	Missed func() error
-	// Lagging returns why an issuer or a consumer does not follow the provisioned contract yet. It may be nil.
+	// Lagging returns why the auth callout, the plane or a consumer does not follow the provisioned contract yet. It may be nil.
 	Lagging func() error
 	// Assessed lists the effects of the plan on users' access and on messages. Only the command "provision space" sets it.
 	Assessed *apply.Plan
@@ -29,8 +29,8 @@ type Change struct {
 // restores what the contract declares counts as drift, and --plan then fails.
 func (c *Change) Drive(flags apply.Flags, repairs bool, show func() error) (err error) {
 	c.Assessed = cmp.Or(c.Assessed, apply.NewPlan(c.Plan.Space, ""))
-	c.Assessed.NameHarms()
-	whole := *c.Assessed
+	c.Assessed.NameHarms() // gives each harmful effect the word that identifies it
+	whole := *c.Assessed   // the effects, and then one item for each action; rollout decides on both together
 	for _, a := range c.Plan.Actions {
 		step := apply.Item{Mark: apply.Look, Kind: a.Kind, Name: a.Name, Effect: apply.Change}
 		switch {
@@ -43,11 +43,11 @@ func (c *Change) Drive(flags apply.Flags, repairs bool, show func() error) (err 
 		}
 		whole.Items = append(whole.Items, step)
 	}
-	flags.Yes = true
-	flags.Whole = true
+	flags.Yes = true   // ask no question
+	flags.Whole = true // the change cannot stop between phases
 	change := rollout.Change{Plan: &whole, Execute: c.Apply}
 	change.Show = func(v apply.Verdict) error {
-		if v.Through > 0 {
+		if willApply := v.Through > 0; willApply {
 			return nil
 		}
 		return cmp.Or(show(), c.refusal(v))

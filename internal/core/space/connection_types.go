@@ -14,13 +14,20 @@ import (
 )
 
 // Logins says whether an account needs MQTT or leaf node logins. An account refuses both unless one of its profiles needs them.
+// An MQTT client cannot sign the server's nonce, so its JWT is a bearer token, and [contract.Profile.Bearer] means that a profile uses MQTT.
 type Logins struct{ MQTT, Leaf bool }
+
+// allAccounts makes [LoginsOf] look at every account.
+const allAccounts = ""
 
 // LoginsOf returns the kinds of login that an account's profiles need. An empty account means all accounts.
 func LoginsOf(c *contract.Contract, t *contract.Topology, account string) Logins {
 	var l Logins
 	for _, p := range c.Profiles {
-		if (p.Bearer() || p.Leaf()) && (account == "" || slices.Contains(compile.Accounts(c, t, p), account)) {
+		if !p.Bearer() && !p.Leaf() {
+			continue
+		}
+		if account == allAccounts || slices.Contains(compile.Accounts(c, t, p), account) {
 			l = l.with(p)
 		}
 	}
@@ -44,7 +51,9 @@ func (l Logins) allow(claims *jwt.AccountClaims) {
 
 // checkLogins fails if the account does not allow the profile's connection types yet.
 func checkLogins(p *contract.Profile, acc *keydir.Account) error {
-	if l := acc.Claims.Limits; p.Bearer() && l.DisallowBearer || p.Leaf() && l.LeafNodeConn == 0 {
+	mqttRefused := p.Bearer() && acc.Claims.Limits.DisallowBearer
+	leafRefused := p.Leaf() && acc.Claims.Limits.LeafNodeConn == 0
+	if mqttRefused || leafRefused {
 		return exit.Refused(fmt.Errorf("account %s does not allow the connection types of profile %s", acc.Name, p.Name),
 			"bring it up to date: cotalctl provision space "+acc.Space)
 	}
@@ -68,7 +77,8 @@ func LackedListeners(c *contract.Contract, space string, webSocket, mqtt, leaf b
 				lacks = append(lacks, fmt.Sprintf("profile %s of space %s needs %s listener: add %s", p.Name, space, kind, flag))
 			}
 		}
-		note(!p.ConnectsVia(contract.ViaStandard, contract.ViaMQTT, contract.ViaLeaf), webSocket, "a WebSocket", "--websocket 127.0.0.1:8080")
+		onlyWebSocket := !p.ConnectsVia(contract.ViaStandard, contract.ViaMQTT, contract.ViaLeaf)
+		note(onlyWebSocket, webSocket, "a WebSocket", "--websocket 127.0.0.1:8080")
 		note(p.Bearer(), mqtt, "an MQTT", "--mqtt 127.0.0.1:1883")
 		note(p.Leaf(), leaf, "a leaf node", "--leafnodes 127.0.0.1:7422")
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// addExportImports adds an account's exports and imports, which come from the contract's cross-account rows.
+// addExportImports adds an account's exports and imports, which come from the contract's cross-account rows. A [jwtplan.Passage] is
+// one subject that the account From exports and the account To imports.
 func (b *SpecBuilder) addExportImports(account string, all []jwtplan.Passage, claims *jwt.AccountClaims) error {
 	for _, x := range all {
 		if account == x.From {

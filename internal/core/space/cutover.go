@@ -114,7 +114,7 @@ func ReadEnforced(s *Space, account string) (*Enforced, error) {
 	if err := target.InTurn(v.connectDoctor, v.LinkAll); err != nil {
 		return nil, err
 	}
-	expected := v.Set.Roll()
+	expected := v.Set.Roll() // all that is known of the servers; its Call says which are missing
 	e := &Enforced{Names: v.Set.Names(), JWTs: map[string]string{}, Missed: expected.Call().Err(), Unasked: sorted.Keys(expected.Failed)}
 	for _, l := range v.Set.Links() {
 		serverJWTs, err := l.Enforced(s.Env.Context, account)

@@ -71,7 +71,7 @@ func (d *Dialer) Connect(ctx context.Context, account, profile string, in compil
 	if err != nil {
 		return nil, err
 	}
-	if requests, _ := connect.Hears(claims.Sub, claims.Subject); !requests { // the server would carry out requests, and each would time out
+	if getsReplies, _ := connect.Hears(claims.Sub, claims.Subject); !getsReplies { // the server would carry out requests, and each would time out
 		return nil, exit.Failed(fmt.Errorf("profile %s cannot receive replies", profile), connect.InboxHint)
 	}
 	return d.login(ctx, cred)
@@ -88,7 +88,7 @@ func (d *Dialer) observe(ctx context.Context, account string, requests ...string
 		return nil, err
 	}
 	seed, public, errKey := d.Env.Minter().NewUserKey()
-	now, errTime := d.Env.Minter().IssueTime(key.account.Claims.Revocations[jwt.All])
+	now, errTime := d.Env.Minter().IssueTime(key.account.Claims.Revocations[jwt.All]) // later than the last revocation of all users
 	if err := cmp.Or(errKey, errTime); err != nil {
 		return nil, err
 	}
@@ -138,7 +138,8 @@ func (d *Dialer) pusher(file string) (*nats.Conn, error) {
 	return d.system(contract.RolePushClaims)
 }
 
-// listener connects with the rescue credential, which may subscribe to the pushes of account JWTs unless an earlier release minted it.
+// listener connects as a user who may subscribe to the pushes of account JWTs. The rescue credential, which renews the other system
+// credentials, may do so unless an earlier release minted it.
 func (d *Dialer) listener() (*nats.Conn, error) {
 	for _, file := range d.Dir.Rescuers() {
 		if parsed, err := mint.ReadCreds(file.Data); err == nil && parsed.Claims.Sub.Allow.Contains(keydir.PushSubjects()[0]) {
@@ -172,6 +173,9 @@ func (d *Dialer) systemFile(path string) (*nats.Conn, error) {
 	}
 	return d.Dial(connectBytes, opts...)
 }
+
+// unknownSize is the connectBytes of a login whose CONNECT line was not measured.
+const unknownSize = 0
 
 // Dial connects with opts. connectBytes is the size of the CONNECT line, for the error message.
 func (d *Dialer) Dial(connectBytes int, opts ...nats.Option) (*nats.Conn, error) {

@@ -39,8 +39,8 @@ type FitRequest struct {
 // Fitness is the result of the doctor's run before a write, or of skipping it. A nil *Fitness means that there was no server to check.
 type Fitness struct {
 	dialer *Dialer
-	floors doctor.Floors
-	survey *survey // nil if the doctor was skipped
+	floors doctor.Floors // the minimum settings that a server must have
+	survey *survey       // nil if the doctor was skipped
 	entry  keydir.LogEntry
 
 	servers []doctor.ReportServer // the servers that passed; empty if the doctor was skipped
@@ -52,7 +52,7 @@ var GateChecks = []string{"D001", "D002", "D003", "D004", payloadCheck, "D006", 
 // storeChecks must not fail before a new user is minted. They look only at the space's own accounts.
 var storeChecks = []string{"D032", "D060"}
 
-// Fit runs the doctor, once per batch, and fails unless every server passes the required checks. It writes nothing. accountKeys maps the names of
+// Fit runs the doctor, once per [Batch], and fails unless every server passes the required checks. It writes nothing. accountKeys maps the names of
 // the accounts whose streams must be healthy too to their public keys, and may be nil.
 func (d *Dialer) Fit(r FitRequest, accountKeys map[string]string) (*Fitness, error) {
 	var results *memo[[3]any, *Fitness] // outside a batch it stays nil, and caches nothing
@@ -60,7 +60,8 @@ func (d *Dialer) Fit(r FitRequest, accountKeys map[string]string) (*Fitness, err
 		results = b.fitness
 	}
 	ask := func() (*Fitness, error) { return d.AskDoctor(r, accountKeys) }
-	found, err := results.get([3]any{d.contract, d.topology, accountKeys != nil}, ask)
+	checksHealth := accountKeys != nil
+	found, err := results.get([3]any{d.contract, d.topology, checksHealth}, ask)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +126,7 @@ func (d *Dialer) AskDoctor(r FitRequest, accountKeys map[string]string) (*Fitnes
 	if err := clocksAgree(report); err != nil {
 		return nil, err
 	}
-	if err := d.Env.refuseUnfit(withoutNeededListeners(LoginsOf(d.contract, d.topology, ""), report)); err != nil {
+	if err := d.Env.refuseUnfit(withoutNeededListeners(LoginsOf(d.contract, d.topology, allAccounts), report)); err != nil {
 		return nil, err
 	}
 	f.servers, d.fitIDs = report.Servers, serverIDs(report.Servers)
@@ -140,19 +141,22 @@ func (d *Dialer) AskDoctor(r FitRequest, accountKeys map[string]string) (*Fitnes
 func (s *Space) CheckFitness() (err error) {
 	r := s.Request.Fit
 	isEmbedded := s.Servers.Broker != nil
+	isApply := s.Servers.kind == condition.Apply
 	switch {
 	case r == nil:
 		return nil
 	case isEmbedded && (r.Servers > 1 || len(r.Cluster) > 0):
 		return exit.Usage(fmt.Errorf("--servers and --cluster need running servers, but no server runs on %s", show.Path(s.Request.Dir)),
 			"name a server with --server URL")
-	case isEmbedded && s.Info.Replicas > 1 && s.Servers.kind != condition.Apply: // it would reject a stream, or duplicate the cluster's space
+	case isEmbedded && s.Info.Replicas > 1 && !isApply: // that broker would reject a stream, or duplicate the cluster's space
 		return exit.Usage(fmt.Errorf("space %s needs %d replicas, but no server runs on %s and the embedded broker is a single server",
 			s.Name, s.Info.Replicas, show.Path(s.Request.Dir)),
 			"name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
 	case isEmbedded:
 		return nil
-	case s.Request.Server == "" && r.SkipDoctor == "" && record.RequireRole(s.Contract, contract.RoleDoctor) != nil:
+	}
+	lacksDoctorRole := record.RequireRole(s.Contract, contract.RoleDoctor) != nil
+	if lacksDoctorRole && s.Request.Server == "" && r.SkipDoctor == "" {
 		return nil // the broker runs on the directory, and the contract has no credential to check it with
 	}
 	s.Servers.Fitness, err = s.Servers.Fit(*r, nil)
@@ -207,7 +211,8 @@ func Consult(env *Env, nc *nats.Conn, o doctor.Options) (*survey, error) {
 		return Gather(ctx, nc, o)
 	}
 	counted := func(s *doctor.Snapshot) bool {
-		electing := len(cmp.Or(o.Health, &doctor.HealthOptions{}).Accounts) > 0 && s.Health.Settling() // other accounts are not waited for
+		namesAccounts := o.Health != nil && len(o.Health.Accounts) > 0 // elections in other accounts are not waited for
+		electing := namesAccounts && s.Health.Settling()
 		return !electing && doctor.Judge(s, doctor.Floors{}, expect).Complete
 	}
 	snapshot, err := GatherSettled(env.Context, nc, o, round, counted)
@@ -250,7 +255,8 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 		}
 	}
 	code, all := gate.ExitCode(), len(gate.Checks)
-	if code == exit.CodeClean && !slices.ContainsFunc(gate.Checks, func(c doctor.Result) bool { return c.ID == GateChecks[0] }) {
+	countsServers := func(c doctor.Result) bool { return c.ID == GateChecks[0] }
+	if code == exit.CodeClean && !slices.ContainsFunc(gate.Checks, countsServers) {
 		return exit.Failed(errors.New("cannot tell whether the servers meet the requirements: no check counted them"), "")
 	}
 	gate.Checks = slices.DeleteFunc(gate.Checks, func(c doctor.Result) bool { return c.Status == doctor.Pass })
@@ -330,7 +336,7 @@ func (f *Fitness) CheckConnectSize(cred *mint.Credential) error {
 	f.floors.ControlLine = line
 	report := f.survey.Judge(f.floors)
 	f.notePassed(report)
-	return f.dialer.Env.refuseUnfit(withoutNeededListeners(LoginsOf(f.dialer.contract, f.dialer.topology, ""), report))
+	return f.dialer.Env.refuseUnfit(withoutNeededListeners(LoginsOf(f.dialer.contract, f.dialer.topology, allAccounts), report))
 }
 
 // Record writes the log entry. Call it before the change, so that no change goes unlogged.

@@ -36,9 +36,10 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 	announce := sync.OnceFunc(func() {
 		done = retry.Announce(ctx, awaitedCluster, limit.Round(time.Second))
 	})
+	// repeat gathers until the cluster has settled or the time is up. A quick poll is never repeated with a longer timeout.
 	repeat := func(o doctor.Options, quickPoll bool) (*doctor.Snapshot, error) {
 		next := o
-		var unfinished *doctor.Snapshot
+		var unfinished *doctor.Snapshot // of a round that timed out, and is being repeated with a longer timeout
 		for {
 			began := time.Now()
 			s, err := gather(next)
@@ -49,13 +50,16 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 			if unfinished != nil && len(s.Varz.Answers) == 0 { // a server is still busy with the previous round, searching for a lost account
 				return unfinished, nil
 			}
-			if longer := min(busyWait, time.Until(deadline)); !quickPoll && o.Health != nil && longer > 2*next.Timeout && s.Unfinished() {
+			longer := min(busyWait, time.Until(deadline))
+			mayExtend := !quickPoll && o.Health != nil && longer > 2*next.Timeout
+			if mayExtend && s.Unfinished() { // the time ran out while servers were answering
 				next.Timeout, unfinished = longer, s
 				continue
 			}
 			state := stateOf(s, o.Servers)
 			unsure := quickPoll && state == clusterElecting && took >= shortTimeout // the round timed out, so it may lack a leader's answer
-			last := unsure || time.Until(deadline) < settlePause+took || enough(s)
+			outOfTime := time.Until(deadline) < settlePause+took
+			last := unsure || outOfTime || enough(s)
 			lacksProbes := next.Active != o.Active && s.Interrupted == ""
 			switch {
 			case last && lacksProbes:
@@ -76,8 +80,9 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 	}
 	// gather waits out its timeout for a request that was lost to a late server or an election. So first poll with a short timeout.
 	if o.Timeout > shortTimeout && jsapi.Clustered(nc) {
-		quickPoll := doctor.Options{Timeout: shortTimeout, Servers: o.Servers, Accounts: o.Accounts, TLS: o.TLS, Dial: o.Dial, Now: o.Now}
-		if _, err := repeat(quickPoll, true); err != nil {
+		const quickPoll = true
+		brief := doctor.Options{Timeout: shortTimeout, Servers: o.Servers, Accounts: o.Accounts, TLS: o.TLS, Dial: o.Dial, Now: o.Now}
+		if _, err := repeat(brief, quickPoll); err != nil {
 			return nil, err
 		}
 	}
@@ -102,7 +107,9 @@ func stateOf(s *doctor.Snapshot, stated int) clusterState {
 	var answered []*census.Server
 	justStarted := false
 	for _, a := range s.Varz.Answers {
-		justStarted = justStarted || a.Data != nil && a.Data.Now.Sub(a.Data.Start) < routeTime
+		if a.Data != nil && a.Data.Now.Sub(a.Data.Start) < routeTime {
+			justStarted = true
+		}
 		server := &census.Server{Name: a.Server.Name}
 		answered = append(answered, server)
 		if a.Data == nil || a.Data.JetStream == nil || a.Data.JetStream.Meta == nil {
@@ -119,7 +126,7 @@ func stateOf(s *doctor.Snapshot, stated int) clusterState {
 	switch {
 	case census.Forming(answered, stated):
 		return clusterJoining
-	case justStarted && !s.Meshed():
+	case justStarted && !s.Meshed(): // some routes are still missing
 		return clusterJoining
 	case allAnswered && (leaderless || slices.ContainsFunc(s.Accounts, electingIn) || s.Health.Settling()):
 		return clusterElecting
@@ -127,6 +134,7 @@ func stateOf(s *doctor.Snapshot, stated int) clusterState {
 	return clusterSettled
 }
 
+// electingIn reports whether a stream or a consumer of an account has no leader, or JetStream has refused a request only for now.
 func electingIn(account doctor.AccountView) bool {
 	hasLeader := map[[2]string]bool{} // by stream and consumer
 	noteLeader := func(stream, consumer, server string, g *doctor.Group) {

@@ -35,12 +35,14 @@ func CheckStorage(ctx context.Context, nc *nats.Conn, c *contract.Contract) erro
 	return judgeStorage(doctor.Judge(snapshot, floors, doctor.Expect{}).Checks, floors, c.Name)
 }
 
+// judgeStorage fails if a server has failed one of the two checks, or if no server has passed a check that the contract needs.
 func judgeStorage(results []doctor.Result, floors doctor.Floors, contractName string) error {
 	unanswered := map[string]bool{payloadCheck: floors.Payload > 0, syncCheck: floors.Sync}
 	var faults, hints []string
 	for _, r := range results {
+		aboutStorage := r.ID == payloadCheck || r.ID == syncCheck
 		switch {
-		case r.ID != payloadCheck && r.ID != syncCheck || r.Server == nil:
+		case !aboutStorage || r.Server == nil:
 		case r.Status == doctor.Pass:
 			unanswered[r.ID] = false
 		case r.Status == doctor.Fail:

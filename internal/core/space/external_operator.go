@@ -28,7 +28,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
-// Operator is an external operator, under which a directory creates its accounts. See [keydir.Dir.Guest].
+// Operator is an external operator, under which a directory creates its accounts. [keydir.Dir.Guest] reports whether a directory has one.
+//
+// Such a directory holds two keys, and the methods of [keydir.Dir] name them as follows:
+//   - The signer (SignerKey) is a key of the operator, and signs the directory's accounts. It may be the operator's root key (OperatorKey).
+//   - The system key (GuestKey) is a signing key in the operator's system account, and signs the directory's system credentials.
 type Operator struct {
 	// Key returns the first of the keys whose seed is at hand. op is the operator that the servers trust.
 	Key        func(op *jwt.OperatorClaims, keys []string) (nkeys.KeyPair, error)
@@ -36,7 +40,7 @@ type Operator struct {
 	JWT        string        // the operator's own copy, or ""
 	Store      string        // the absolute path of its folder in an nsc store, or ""
 	Login      []nats.Option // of a system user; nil takes Request.Creds
-	// Keep, if not nil, passes the operator's own copy of the system account through edit, so that its next push undoes nothing.
+	// EditStore, if not nil, passes the operator's own copy of the system account through edit, so that its next push undoes nothing.
 	EditStore func(edit func(token string) (string, error)) error
 }
 
@@ -93,7 +97,7 @@ func Join(s *Space) ([]provision.Action, error) {
 	return j.join(op)
 }
 
-// join signs the accounts again if the operator's key is another one, and adds a key to the system account if a server has none.
+// join signs the accounts again if the signer has changed. It adds a new system key if the directory is new, or if a server lacks its key.
 func (j joining) join(op trustedOperator) ([]provision.Action, error) {
 	s := j.space
 	system, err := j.readSystem(op.claims)
@@ -109,7 +113,7 @@ func (j joining) join(op trustedOperator) ([]provision.Action, error) {
 	}
 	lacksKey := func(token string) bool { return !keydir.ListsSigningKey(token, j.made.GuestKey()) }
 	if j.made != nil && !slices.ContainsFunc(system.all, lacksKey) {
-		return actions, j.updateNscStore(op, system, "", j.made.GuestKey(), j.made.FormerGuestKey())
+		return actions, j.catchUpNscStore(op, system)
 	}
 	if err := j.checkFit(); err != nil {
 		return nil, err
@@ -134,7 +138,7 @@ func loginToOperator(s *Space) (*nats.Conn, error) {
 	if s.Request.operator.Login == nil {
 		return nil, exit.Usage(errors.New("the operator's key alone cannot log in"), "name a user of its system account with --creds FILE")
 	}
-	nc, err := to.Dial(0, s.Request.operator.Login...)
+	nc, err := to.Dial(unknownSize, s.Request.operator.Login...)
 	if errors.Is(connect.Cause(err), nats.ErrAuthorization) {
 		return nil, exit.Refused(errors.New("the server refuses a system user of that operator; nothing was changed"),
 			"name the operator that it trusts; if this is the one, push its system account, or log in with --creds")
@@ -200,7 +204,8 @@ func (j joining) withSigner(op *jwt.OperatorClaims, signer nkeys.KeyPair) (none 
 	return none, exit.Refused(fmt.Errorf("the server does not show the JWT of operator %s", op.Name), "name a store that has it with --operator")
 }
 
-// signerOf returns the key that signs the directory's accounts. A signing key is preferred, because it can be replaced.
+// signerOf returns the signer to use under op: the directory's own, unless the user has named a key or op no longer trusts that signer.
+// Among the user's keys, a signing key is preferred to the root key, because it can be replaced.
 func (j joining) signerOf(op *jwt.OperatorClaims) (nkeys.KeyPair, error) {
 	keys := slices.Clone(op.SigningKeys)
 	if !op.StrictSigningKeyUsage {
@@ -211,17 +216,19 @@ func (j joining) signerOf(op *jwt.OperatorClaims) (nkeys.KeyPair, error) {
 		return nil, exit.Refused(fmt.Errorf("the server trusts the operator %s (%.8s), not %s (%.8s); nothing was changed",
 			op.Name, op.Subject, own.Name, own.Subject), "name that one with --operator, or other servers with --server")
 	}
-	if j.made == nil {
+	if j.made == nil { // Join accepts a new directory only if the user has given an operator, so given.Key is set
 		return given.Key(op, keys)
 	}
+	otherOperator := j.made.OperatorKey() != op.Subject
 	trusted := slices.Contains(keys, j.made.SignerKey())
+	irreplaceable := !trusted && given.Key == nil // the operator has retired the signer, and the user offers no other key
 	switch {
-	case j.made.OperatorKey() != op.Subject || !trusted && given.Key == nil:
+	case otherOperator || irreplaceable:
 		return nil, exit.Refused(fmt.Errorf("the server does not trust %s, the key that signs the accounts of %s",
 			j.made.SignerKey(), show.Path(j.space.Request.Dir)),
 			"name the servers that do; if their operator has retired the key, give the directory another with --operator or --operator-key")
 	case trusted && !given.KeyIsNamed:
-		return j.made.OperatorSigner()
+		return j.made.OperatorSigner() // the key pair of SignerKey
 	}
 	return given.Key(op, keys)
 }
@@ -235,7 +242,7 @@ func (j joining) replaceSigner(op trustedOperator, system systemJWTs) ([]provisi
 	if err != nil || j.made == nil || public == j.made.SignerKey() {
 		return nil, err
 	}
-	if err := j.link.CheckTrusts("", public); err != nil {
+	if err := j.link.CheckTrusts(noAccount, public); err != nil {
 		return nil, exit.Refused(err, "restart every server with the operator's current JWT first; nothing was changed")
 	}
 	actions := []provision.Action{{Kind: provision.KindKey, Name: "operator key", Action: provision.Update,
@@ -261,6 +268,7 @@ func (j joining) replaceSigner(op trustedOperator, system systemJWTs) ([]provisi
 	})
 }
 
+// readSystem reads the system account from the servers. The newest JWT is chosen among those that the operator has signed.
 func (j joining) readSystem(op *jwt.OperatorClaims) (system systemJWTs, err error) {
 	versions, err := j.link.Read(j.space.Env.Context, op.SystemAccount)
 	if j.link.TakesNoPush() {
@@ -285,7 +293,7 @@ func (j joining) readSystem(op *jwt.OperatorClaims) (system systemJWTs, err erro
 	return system, nil
 }
 
-// checkFit runs the doctor's gate with the operator's login, so that servers that cannot carry the space are left as they are.
+// checkFit runs the doctor's required checks with the operator's login, so that servers that cannot carry the space are left as they are.
 func (j joining) checkFit() error {
 	s := j.space
 	r := s.Request.Fit
@@ -309,7 +317,7 @@ func (j joining) checkFit() error {
 	return s.Env.refuseUnfit(report)
 }
 
-// keyAction returns the plan line of the new key. For an existing directory the action is an update, so that a plan reports drift.
+// keyAction returns the plan line of the new system key. For an existing directory the action is an update, so that a plan reports drift.
 func (j joining) keyAction(operator string) provision.Action {
 	s := j.space
 	a := provision.Action{Kind: provision.KindKey, Name: "SYS signing key", Account: contract.SystemAccount, Action: provision.Create,
@@ -322,7 +330,8 @@ func (j joining) keyAction(operator string) provision.Action {
 	return a
 }
 
-// addKey stores a new key before it pushes the key, so that the system account never has a key whose seed is lost.
+// addKey makes a new system key in place of any old one, and gives it to the directory, the servers and the nsc store. The directory is
+// first, so that the system account never has a key whose seed is lost.
 func (j joining) addKey(op trustedOperator, system systemJWTs) error {
 	env := j.space.Env
 	key, public, err := j.space.newSigningKey()
@@ -343,7 +352,12 @@ func (j joining) addKey(op trustedOperator, system systemJWTs) error {
 	if err := j.link.Push(env.Context, pushed); err != nil {
 		return connect.Explained("the system account", err)
 	}
-	return j.updateNscStore(op, system, pushed, public, old)
+	return j.editNscStoreIfLacking(public, func(token string) (string, error) {
+		if token == system.newest {
+			return pushed, nil
+		}
+		return accounts.SwapKey(token, public, old, op.signer, env.Now()) // the copy's own changes stay unpushed
+	})
 }
 
 // writeDirectory makes the directory under the operator, or gives the existing directory its new key.
@@ -365,29 +379,35 @@ func (j joining) writeDirectory(operator keydir.ExternalOperator) error {
 	return err
 }
 
-// updateNscStore replaces the key old by key in the nsc store's copy of the system account. Changes in that copy that were never pushed stay
-// unpushed. pushed is the JWT that this run has pushed, or "" if the key is from an earlier run. Such a key is not put into a copy that
-// was edited since, because the owner may have removed the key after a leak.
-func (j joining) updateNscStore(op trustedOperator, system systemJWTs, pushed, key, old string) error {
-	s := j.space
-	given := s.Request.operator
-	if given == nil || given.EditStore == nil || s.Request.PlanOnly {
-		return nil
-	}
-	return given.EditStore(func(token string) (string, error) {
-		switch {
-		case keydir.ListsSigningKey(token, key):
-			return token, nil
-		case pushed == "" && dateOf(token) >= dateOf(system.newest):
-			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the store's system account lacks the directory's key %s; "+
+// catchUpNscStore adds the system key of an earlier run to the nsc store's copy of the system account. A copy that is at least as new as
+// the servers' JWT gets only a warning, because its owner may have removed the key after a leak.
+func (j joining) catchUpNscStore(op trustedOperator, system systemJWTs) error {
+	env := j.space.Env
+	key := j.made.GuestKey()
+	replacedKey := j.made.FormerGuestKey()
+	return j.editNscStoreIfLacking(key, func(token string) (string, error) {
+		if dateOf(token) >= dateOf(system.newest) {
+			fmt.Fprintf(env.Notes, "cotalctl: warning: the store's system account lacks the directory's key %s; "+
 				"after you push it, run this again\n", key)
 			return token, nil
-		case pushed == "":
-			fmt.Fprintf(s.Env.Notes, "cotalctl: note: the directory's key %s is added to the store's system account\n", key)
-		case token == system.newest:
-			return pushed, nil
 		}
-		return accounts.SwapKey(token, key, old, op.signer, s.Env.Now())
+		fmt.Fprintf(env.Notes, "cotalctl: note: the directory's key %s is added to the store's system account\n", key)
+		return accounts.SwapKey(token, key, replacedKey, op.signer, env.Now())
+	})
+}
+
+// editNscStoreIfLacking passes the nsc store's JWT of the system account through edit, if it lacks key. Without a store, or in a plan,
+// it does nothing.
+func (j joining) editNscStoreIfLacking(key string, edit func(token string) (string, error)) error {
+	req := j.space.Request
+	if req.operator == nil || req.operator.EditStore == nil || req.PlanOnly {
+		return nil
+	}
+	return req.operator.EditStore(func(token string) (string, error) {
+		if keydir.ListsSigningKey(token, key) {
+			return token, nil
+		}
+		return edit(token)
 	})
 }
 

@@ -37,7 +37,7 @@ func nscStores(d *keydir.Dir, given *Operator) []string {
 
 // refreshCopies updates the copies of the accounts that "nsc pull" has made, if the directory is under an external operator.
 func refreshCopies(v *Servers) error {
-	if !v.Dir.Guest() {
+	if external := v.Dir.Guest(); !external {
 		return nil
 	}
 	stores := nscStores(v.Dir, v.Req.operator)
@@ -71,7 +71,10 @@ func (d *Dialer) checkPinned(nc *nats.Conn) error {
 	var refused []string
 	for _, name := range d.topology.Accounts {
 		key, err := d.Env.signingKey(d.Dir, d.space, keydir.AccountID(d.topology.Accounts, name))
-		if err == nil && refusesUser(d, key) { // the step that needs the key reports the error
+		if err != nil {
+			continue // the step that needs the key reports the error
+		}
+		if refusesUser(d, key) {
 			refused = append(refused, key.account.Public)
 		}
 	}
@@ -79,7 +82,8 @@ func (d *Dialer) checkPinned(nc *nats.Conn) error {
 		return nil
 	}
 	c, err := census.Take(d.Env.Context, nc, time.Second, d.Env.Now)
-	if err != nil || !slices.ContainsFunc(c.Servers, func(s *census.Server) bool { return s.Unpinned > 0 }) {
+	hasRefusedLogins := func(s *census.Server) bool { return s.Unpinned > 0 }
+	if err != nil || !slices.ContainsFunc(c.Servers, hasRefusedLogins) {
 		return err
 	}
 	return exit.Refused(fmt.Errorf("a server refuses the users of space %s, because %w %s", d.space, ErrPinned,
@@ -108,7 +112,7 @@ func refusesUser(d *Dialer, key signingKey) bool {
 	}
 	login, err := connect.User(cred)
 	return err == nil && slices.ContainsFunc(strings.Split(d.url, ","), func(url string) bool {
-		nc, err := d.at(url).Dial(0, login...)
+		nc, err := d.at(url).Dial(unknownSize, login...)
 		if err == nil {
 			nc.Close()
 		}
@@ -121,11 +125,14 @@ func ExplainRefusedLogin(d *keydir.Dir, urls string, err error) error {
 	if d == nil || !errors.Is(connect.Cause(err), nats.ErrAuthorization) {
 		return err
 	}
-	if own, foreignServer := ownServers(d, urls); foreignServer && (own != "" || !d.Guest()) {
+	ownOperator := !d.Guest()
+	own, foreignServer := ownServers(d, urls)
+	canTell := own != "" || ownOperator // an external operator's servers may just not be on record yet
+	if foreignServer && canTell {
 		return exit.Failed(cmp.Or(errors.Unwrap(err), err), "it seems to belong to another deployment, so check --server and --dir; the servers of "+
 			show.Path(d.Path())+" are "+cmp.Or(own, "not on record"))
 	}
-	if !d.Guest() {
+	if ownOperator {
 		return exit.Failed(cmp.Or(errors.Unwrap(err), err), "check that this address does not lead to another deployment; a server of this one may "+
 			"have an earlier system account, as after a start with an empty disk and a configuration from before rotate system; "+
 			"only then restart it on the output of cotalctl broker config --dir "+show.Arg(d.Path()))

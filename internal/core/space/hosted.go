@@ -24,7 +24,8 @@ type hostedSpace struct {
 }
 
 // Host reads the spaces of a directory, loading each contract once. With lenient, a contract that fails to load is only a warning, and its space is
-// served as provisioned. A half-edited file must not keep a broker from starting.
+// served as provisioned. A half-edited file must not keep a broker from starting. Host also writes each space's pending revocations into its
+// accounts; with lenient, that failure too is only a warning.
 func Host(env *Env, d *keydir.Dir, lenient bool) (*Hosted, error) {
 	loaded := map[string]*contract.Contract{} // keyed by the contract name or path in the record
 	names, err := d.Spaces()
@@ -47,7 +48,8 @@ func Host(env *Env, d *keydir.Dir, lenient bool) (*Hosted, error) {
 		}
 		rec := record.Record{SpaceInfo: info, Dir: d.Path(), Space: name}
 		c := loaded[rec.Contract]
-		if c == nil || rec.Name != "" && rec.Name != c.Name {
+		reusable := c != nil && (rec.Name == "" || rec.Name == c.Name)
+		if !reusable {
 			c, err = record.ContractOf(rec)
 			if err != nil && !lenient {
 				return nil, err

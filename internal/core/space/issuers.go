@@ -10,13 +10,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// verifyIssuers fails unless the callout and the plane use the provisioned contract. It unlocks the directory, so a plane can load the contract.
+// verifyIssuers waits until the space's issuers use the provisioned contract, and fails if one still has an older contract. The issuers are
+// the services that make credentials: the auth callout and the plane. It unlocks the directory, so that a plane can load the contract.
+// replaced is the contract before this run, or nil.
 func verifyIssuers(s *Space, replaced *contract.Contract) error {
 	if !s.Info.Callout || !s.Servers.External() {
 		return nil
 	}
 	want, err := record.Issuers(s.Dir, s.Name, s.Env.Now())
-	if err != nil || want.Callout == "" {
+	if err != nil || want.Callout == "" { // want.Callout is the public key of the callout's account
 		return err
 	}
 	if s.ReleaseLock != nil {
@@ -26,6 +28,7 @@ func verifyIssuers(s *Space, replaced *contract.Contract) error {
 	if s.Request.PlanOnly {
 		limit = 0
 	}
+	// Prove lists the issuers' connections until they show the contract. It returns the findings, and an error if an issuer lags.
 	found, err := want.Prove(s.Env.Context, issuer.On(s.Writer().Links), limit, replaced)
 	for _, f := range found {
 		s.Servers.Say("note: " + f.Text + "; " + f.Hint)
@@ -43,9 +46,10 @@ func issuersOfAllBrokers(v *Servers) ([]issuer.Finding, error) {
 	if err != nil || want.Callout == "" {
 		return nil, err
 	}
-	report, err := want.Inspect(v.Env.Context, issuer.On(links), 0, nil)
+	const noWait, withSubscriptions = 0, true
+	report, err := want.Inspect(v.Env.Context, issuer.On(links), noWait, nil) // like Prove, but an issuer that lags is only a finding
 	for _, l := range links[1:] {
-		conns, listErr := l.Connections(v.Env.Context, want.Callout, true)
+		conns, listErr := l.Connections(v.Env.Context, want.Callout, withSubscriptions)
 		if listErr == nil && !slices.ContainsFunc(conns, issuer.TakesLogins) {
 			names := strings.Join(sorted.Set(sorted.Values(l.Servers)), ", ")
 			report.Findings = append(report.Findings, issuer.Finding{Kind: issuer.Unchecked, Object: "callout",

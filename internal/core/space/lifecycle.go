@@ -74,7 +74,8 @@ func holderInput(s *Space, lifecycle string, params record.Params) (compile.Inpu
 		}
 	}
 	_, err = credential.NewScope(s.Contract, s.Topology, profile, in)
-	if err == nil && s.Info.Plane && lifecycle == record.Principal && s.Request.AskPlane != nil {
+	planeDecides := s.Info.Plane && lifecycle == record.Principal && s.Request.AskPlane != nil
+	if err == nil && planeDecides {
 		err = s.Request.AskPlane(in.Values)
 	}
 	return in, err

@@ -25,7 +25,7 @@ import (
 // lockOptions say how a directory is locked.
 type lockOptions struct {
 	wait  time.Duration // the longest wait for the lock; a hung command must not block others forever
-	pause bool          // see [keydir.Dir.Pause]
+	pause bool          // keep the directory's temporary files, which a mint may be writing
 }
 
 // UntilFree is an unlimited wait for the lock, for a command that cannot give up because it is halfway through.
@@ -90,7 +90,8 @@ func Edit(env *Env, path string, wait time.Duration, edit func(*keydir.Dir) erro
 	return edit(d)
 }
 
-// Lock locks the directory until [Space.Close], unless the batch has locked it already. It then calls [Space.ReadRecord].
+// Lock locks the directory until [Space.Close], unless the batch has locked it already. It then calls [Space.ReadRecord], accepts the offered
+// ssh-agent keys, and applies the revocations that were waiting for the lock. For a revocation, see [Space.lockIfFree].
 func (s *Space) Lock() error {
 	if s.Env.batch.hasBroker() {
 		s.Dir = s.Env.batch.dir
@@ -114,7 +115,8 @@ func (s *Space) Lock() error {
 // lockIfFree is [Space.Lock] for a revocation. It does not wait, because a revocation needs the lock only to start an optional embedded broker.
 func (s *Space) lockIfFree() (err error) {
 	if s.Request.Server == "" {
-		if s.ReleaseLock, err = lockDir(s.Env, s.Dir, lockOptions{}); err != nil && !errors.Is(err, keydir.ErrLocked) {
+		s.ReleaseLock, err = lockDir(s.Env, s.Dir, lockOptions{wait: 0})
+		if err != nil && !errors.Is(err, keydir.ErrLocked) {
 			return err
 		}
 	}
@@ -124,7 +126,7 @@ func (s *Space) lockIfFree() (err error) {
 // shortWait is how long a revocation waits for the lock of the accounts. The lock's holder only writes files, so a slower holder is frozen.
 const shortWait = time.Second
 
-// WriterOf returns a writer of a space's accounts that is not connected to any server yet.
+// WriterOf returns a writer of a space's accounts that is not connected to any server yet. space is "" to change only the system account.
 func WriterOf(e *Env, d *keydir.Dir, space string, timeout time.Duration) *accounts.Writer {
 	return &accounts.Writer{Dir: d, Space: space, Now: e.Now, Notes: e.Notes, Timeout: timeout,
 		Wait: cmp.Or(retry.Limit(e.Context, timeout), time.Minute)}
@@ -137,7 +139,8 @@ func (s *Space) Writer() *accounts.Writer {
 		w.Pushed = func(name string) {
 			ReportStep(s.Env, provision.Action{Kind: provision.KindAccount, Name: name, Action: "push"})
 		}
-		w.NoWait, w.PushOnly = s.Servers.noWait, s.Request.Detached
+		w.NoWait = s.Servers.noWait
+		w.PushOnly = s.Request.Detached // a run elsewhere may be changing the directory's accounts
 		if w.NoWait {
 			w.Wait = shortWait
 		}
@@ -156,7 +159,7 @@ func (s *Space) ReadRecord() (err error) {
 	if s.Recorded, err = record.Read(s.Request.Dir, s.Name); err != nil {
 		return err
 	}
-	if s.Request.Away && s.Name != "" {
+	if allowsMigrating := s.Request.Away; allowsMigrating && s.Name != "" {
 		return checkNotCopying(s.Loaded)
 	}
 	return condition.Refusal(condition.Facts{Dir: s.Dir, Spaces: []record.Record{s.Recorded}}, s.Servers.kind)
@@ -188,7 +191,7 @@ func (s *Space) WhileUnlocked(copyStreams func() error) error {
 		return cmp.Or(failed, err)
 	}
 	s.ReleaseLock = unlock
-	s.Writer().DropReadings()
+	s.Writer().DropReadings() // another command may have pushed meanwhile
 	if s.Request.Away {
 		release() // Windows cannot remove an open file
 		failed = cmp.Or(failed, files.Remove(copyLock(s.Loaded)))

@@ -19,8 +19,9 @@ import (
 // Logged calls do, which carries out a plan, and adds the change to the log of the space. A revocation writes its own entry.
 func Logged(s *Space, plan *provision.Plan, do func() error) error {
 	isNew := s.Recorded.Contract == ""
-	var before []keydir.Issued
-	if !isNew && s.Dir != nil && slices.ContainsFunc(plan.Actions, mayRevokeLogins) {
+	var before []keydir.Issued // the valid credentials; those that are invalid afterwards are logged as ended
+	hasCredentials := !isNew && s.Dir != nil
+	if hasCredentials && slices.ContainsFunc(plan.Actions, mayRevokeLogins) {
 		before = minted.Valid(s.Loaded, s.Env.Now())
 	}
 	state := target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}
@@ -35,7 +36,7 @@ func Logged(s *Space, plan *provision.Plan, do func() error) error {
 		left := slice.Group(after, minted.ID)
 		entry.Ended = minted.Logins(s.Loaded, slice.Filter(before, func(i keydir.Issued) bool { return left[minted.ID(i)] == nil }))
 	}
-	if plan.Space == "" {
+	if plan.Space == "" { // the plan changes the operator or the system account
 		logEverywhere(s.Env, s.Dir, entry)
 		return err
 	}
@@ -44,12 +45,14 @@ func Logged(s *Space, plan *provision.Plan, do func() error) error {
 		return err
 	}
 	text, _ := state.AppliedText()
-	if record.ManagedByApply(rec) && (isNew || !bytes.Equal(text, oldPolicy)) { // a restore has brought the policy
-		entry.Policy = changelog.Text(text)
-		entry.Barred = minted.RevokedListedUsers(s.Loaded)
-	} else if !record.ManagedByApply(rec) {
+	switch {
+	case !record.ManagedByApply(rec):
 		entry.Contract = record.ContractID(rec)
-		entry.First = isNew && len(minted.Valid(s.Loaded, s.Env.Now())) == 0 // a restore brings credentials
+		// First says that no credential is older than this entry. A restored space is new too, but has credentials.
+		entry.First = isNew && len(minted.Valid(s.Loaded, s.Env.Now())) == 0
+	case isNew || !bytes.Equal(text, oldPolicy): // apply logs its own changes, so this policy has come from a backup
+		entry.Policy = changelog.Text(text)
+		entry.Barred = minted.RevokedListedUsers(s.Loaded) // the listed users who were revoked by hand
 	}
 	changelog.Warn(s.Env.Notes, changelog.Append(record.Folder(s.Dir, s.Name), s.Env.Now(), entry))
 	return err
@@ -59,10 +62,11 @@ func mayRevokeLogins(a provision.Action) bool {
 	return a.Action != provision.None && slices.Contains([]string{provision.KindAccount, provision.KindKey, provision.KindCredential}, a.Kind)
 }
 
+// changeEntry returns the log entry of a plan, with one item for each created or deleted object, and one for each line of an update.
 func changeEntry(env *Env, plan *provision.Plan, failure error) changelog.Entry {
 	entry := changelog.Entry{Origin: changelog.OriginOf(env.Context, "provision"), Event: changelog.Change}
 	entry.Failed(failure)
-	marks := map[string]string{provision.Create: apply.Add, provision.Delete: apply.Remove, provision.Update: apply.Look}
+	marks := map[string]string{provision.Create: apply.Add, provision.Delete: apply.Remove, provision.Update: apply.Look} // Look is "!"
 	for _, a := range plan.Actions {
 		item := apply.Item{Mark: marks[a.Action], Kind: a.Kind, Name: a.Name, Effect: apply.Change}
 		if a.Kind == provision.KindKV || a.Kind == provision.KindStream {
@@ -75,8 +79,9 @@ func changeEntry(env *Env, plan *provision.Plan, failure error) changelog.Entry 
 			entry.Items = append(entry.Items, item)
 			continue
 		}
-		for _, item.Text = range a.Diff {
-			item.Key, _, _ = strings.Cut(item.Text, ":")
+		for _, line := range a.Diff {
+			item.Text = line
+			item.Key, _, _ = strings.Cut(line, ":")
 			entry.Items = append(entry.Items, item)
 		}
 	}

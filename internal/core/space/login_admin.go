@@ -22,7 +22,7 @@ var adminRequests = jwt.StringList{"$SYS.REQ.SERVER.PING.JSZ", "$SYS.REQ.SERVER.
 
 // LacksAdmin reports whether the admin key is missing and can be added.
 func LacksAdmin(s *Space) (bool, error) {
-	if s.Dir.Guest() {
+	if externalOperator := s.Dir.Guest(); externalOperator {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the system account is the operator's, so cotalctl login will not list or drop connections")
 		return false, nil
 	}
@@ -34,7 +34,7 @@ func LacksAdmin(s *Space) (bool, error) {
 		return false, err
 	}
 	serverJWTs, err := s.Servers.JWTsOf(s.Dir.SystemAccount())
-	return err == nil && !s.Dir.SystemAhead(serverJWTs), err
+	return err == nil && !s.Dir.SystemAhead(serverJWTs), err // no key can be added if the servers have changes that cannot be merged
 }
 
 // RestoreAdmin makes the admin key for a restored callout, because a backup does not contain the system account.

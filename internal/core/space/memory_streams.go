@@ -25,7 +25,7 @@ func keepsMemory(c *contract.Contract) bool {
 		}
 	}
 	for _, d := range c.Consumers {
-		if d.Standing && d.Config["mem_storage"] == true {
+		if d.Standing && d.Config["mem_storage"] == true { // a standing durable is created with the space, and not for a user
 			return true
 		}
 	}
@@ -89,7 +89,8 @@ func (s *Space) recreateMemoryStores(newAccounts ...string) error {
 		return err
 	}
 	plan.Actions = slices.DeleteFunc(plan.Actions, func(a provision.Action) bool {
-		return a.Action != provision.Create || slices.Contains(newAccounts, a.Account) || !inMemory(a)
+		recreates := a.Action == provision.Create && inMemory(a)
+		return !recreates || slices.Contains(newAccounts, a.Account)
 	})
 	err = plan.Apply(s.Env.Context, nil)
 	s.restored = err == nil
@@ -104,7 +105,8 @@ const (
 
 // noteMemoryStores adds note to the actions that create something in memory, if the broker is embedded or does not exist yet.
 func noteMemoryStores(s *Space, plan *provision.Plan, note string) error {
-	if s.Servers.Broker == nil && s.Dir != nil || !keepsMemory(s.Contract) {
+	isEmbedded := s.Servers.Broker != nil || s.Dir == nil
+	if !isEmbedded || !keepsMemory(s.Contract) {
 		return nil
 	}
 	inMemory, err := InMemory(s.Loaded)
@@ -123,14 +125,17 @@ func noteMemoryStores(s *Space, plan *provision.Plan, note string) error {
 const restoreTime = 10 * time.Second
 
 // Restore recreates all streams and durables with memory storage in a broker that has just started. A failure is only a warning: the
-// space's file streams still work, and provision creates the rest.
+// space's file streams still work, and provision creates the rest. If the directory has no other server, Restore also records that the
+// accounts need no push.
 func (h *Hosted) Restore(env *Env, broker *embedded.Server) {
 	elsewhere, readErr := h.dir.Servers()
 	for _, hosted := range h.spaces {
 		if readErr == nil && len(elsewhere) == 0 { // the directory's only server has just loaded the accounts
 			keydir.NotPushedFlag.Set(h.dir, hosted.Space, false)
 		}
-		if hosted.Away != "" || hosted.Replicas > 1 || !keepsMemory(hosted.contract) { // skip migrating spaces and those on a cluster
+		migrating := hosted.Away != ""
+		onCluster := hosted.Replicas > 1
+		if migrating || onCluster || !keepsMemory(hosted.contract) {
 			continue
 		}
 		if err := hosted.restore(env, h, broker); err != nil {
@@ -149,7 +154,7 @@ func (r hostedSpace) restore(env *Env, h *Hosted, broker *embedded.Server) error
 	s.Dir = h.dir
 	s.Attach()
 	s.Servers.use(broker)
-	if pin, _ := broker.Pin(); pin != "" {
+	if pin, _ := broker.Pin(); pin != "" { // the broker uses TLS, so trust its certificate
 		s.Servers.opts = []nats.Option{connect.Pinned(broker.Pin)}
 	}
 	s.session = s.Stores().Open()

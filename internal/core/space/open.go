@@ -37,10 +37,10 @@ const (
 
 // traits are the ways in which the purposes differ.
 type traits struct {
-	kind            condition.Kind
-	noWait          bool // the command waits for no other command and no slow server, and continues if the contract fails to load
-	needsAllServers bool // the servers must be counted, even with --skip-doctor, and their clocks must agree
-	rekeys          bool // the directory's key is being replaced, so the servers need not trust it
+	kind            condition.Kind // decides which conditions of the deployment, such as a migration, forbid the command
+	noWait          bool           // the command waits for no other command and no slow server, and continues if the contract fails to load
+	needsAllServers bool           // the servers must be counted, even with --skip-doctor, and their clocks must agree
+	rekeys          bool           // the directory's key is being replaced, so the servers need not trust it
 }
 
 var purposes = map[Purpose]traits{
@@ -62,7 +62,7 @@ var purposes = map[Purpose]traits{
 
 // NewSpace returns a Space that is not open yet. No other function makes a Space.
 func NewSpace(env *Env, req Request, p Purpose) *Space {
-	req.Unread = req.Unread || purposes[p].noWait
+	req.Unread = req.Unread || purposes[p].noWait // continue even if the contract fails to load
 	return &Space{Env: env, Request: req, Loaded: record.Loaded{Name: req.Name}, Servers: Servers{traits: purposes[p], began: time.Now()}}
 }
 
@@ -73,6 +73,7 @@ func Open(env *Env, req Request, p Purpose) (*Space, error) {
 	v := &s.Servers
 	running := func() error { return checkSource(env, req) }
 	check := func() error { return s.Check(v.kind) }
+	// Each purpose locks the directory and finds the broker. They differ in which checks follow, and in how many brokers they link.
 	var steps []func() error
 	switch p {
 	case ToProvision, ToAdopt:
@@ -114,9 +115,9 @@ func (s *Space) Start() error {
 		return err
 	}
 	switch {
-	case v.Broker != nil && !s.Env.batch.hasBroker():
+	case v.Broker != nil && !s.Env.batch.hasBroker(): // a batch keeps the embedded broker for its later commands
 		s.Env.batch.takeBroker(s)
-	case v.noWait && v.Broker == nil && s.ReleaseLock != nil:
+	case v.noWait && v.Broker == nil && s.ReleaseLock != nil: // such a command needs the lock only for an embedded broker
 		s.ReleaseLock()
 	}
 	s.session = s.Stores().Open()

@@ -35,7 +35,8 @@ func WhilePortable(env *Env, dir string, read func() error) error {
 		if err := checkPortable(env, d); err != nil {
 			return err
 		}
-		if servers, _ := d.Servers(); slices.ContainsFunc(servers, func(s keydir.Server) bool { return s.By != keydir.ByFlag }) {
+		hasPrintedConfig := func(s keydir.Server) bool { return s.By != keydir.ByFlag } // ByFlag: it was only named with --server
+		if servers, _ := d.Servers(); slices.ContainsFunc(servers, hasPrintedConfig) {
 			fmt.Fprintf(env.Notes, "cotalctl: warning: earlier output of broker config names files in %s: print it again before a server restarts\n",
 				show.Path(dir))
 		}

@@ -26,8 +26,9 @@ func Provision(s *Space) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The streams can be inspected only if the servers accept the accounts' credentials, so CatchUp may have to push first.
 	push := accountPlan.Sync
-	if versions.Edited { // push only what is on record: the plan may yet be refused
+	if versions.Edited { // the contract changes, and the plan may yet be refused: push only the accounts that the directory has now
 		push = s.Servers.PushAndVerify
 	}
 	if accountPlan, err = accountPlan.CatchUp(push); err != nil {
@@ -65,7 +66,7 @@ func applyProvision(s *Space, plan *provision.Plan, accountPlan *AccountPlan, sy
 	}
 	replacesContract := slices.ContainsFunc(plan.Actions, func(a provision.Action) bool { return a.Kind == provision.KindContract })
 	if replacesContract {
-		if err := accountPlan.Revise(); err != nil {
+		if err := accountPlan.Revise(); err != nil { // so that other copies of the directory notice the new contract
 			return err
 		}
 	}

@@ -35,11 +35,13 @@ type assessor struct {
 func (a assessor) assessStores(plan *provision.Plan) error {
 	s := a.space
 	change := a.versions
-	if !s.Provisioned() || !change.Edited && plan.Pending() == 0 {
+	contractChanges := change.Edited
+	nothingChanges := !contractChanges && plan.Pending() == 0
+	if !s.Provisioned() || nothingChanges {
 		a.refuseCrowded(plan, nil)
 		return nil
 	}
-	if !change.Edited {
+	if !contractChanges { // only settings change, so compare the contract with itself
 		same, err := assess.NewVersion(s.Contract, s.Topology, s.Name, s.Info.Replicas)
 		if err != nil {
 			return err
@@ -51,14 +53,15 @@ func (a assessor) assessStores(plan *provision.Plan) error {
 	consumers := map[*jsplan.Store][]*jsplan.ConsumerInfo{}
 	for _, store := range change.Stores {
 		known := slices.Contains(declared, store.Place)
-		adopted := !known && store.Actual != nil && store.Declared != nil
+		adopted := !known && store.Actual != nil && store.Declared != nil // it exists on the servers, and only the new contract declares it
 		if adopted {
 			store.Ownership = jsplan.Adopted
 		}
-		if adopted || known && change.Edited || store.Changing() {
+		underNewContract := adopted || known && contractChanges
+		if underNewContract || store.Changing() {
 			target.ObserveConsumers(s.Env.Context, store, s.session)
 		}
-		store.Asked = a.statedLimits(change.Next.Shape.Declares(store.Stream))
+		store.Asked = a.statedLimits(change.Next.Shape.Declares(store.Stream)) // a limit that a flag states needs no further consent
 		consumers[store.Store] = slice.Map(store.Consumers, func(c assess.Consumer) *jsplan.ConsumerInfo { return c.ConsumerInfo })
 	}
 	a.refuseCrowded(plan, consumers)
@@ -70,8 +73,9 @@ func (a assessor) assessStores(plan *provision.Plan) error {
 	return err
 }
 
+// refuseCrowded refuses the steps that give a stream more consumers than it allows, or two consumers of a work queue the same subject.
 func (a assessor) refuseCrowded(plan *provision.Plan, consumers map[*jsplan.Store][]*jsplan.ConsumerInfo) {
-	if a.space.Request.CutFrom != "" { // in a cutover, cutRefusals names the consumers that are in the way
+	if a.space.Request.CutFrom != "" { // the space switches contracts, and cutoverRefusals names the consumers that are in the way
 		return
 	}
 	existing := func(s *jsplan.Store) []*jsplan.ConsumerInfo { return consumers[s] }
@@ -96,7 +100,9 @@ func (a assessor) statedLimits(declared *resources.Stream) (keys []string) {
 func (a assessor) leaveHarmToApply(plan *provision.Plan) {
 	for at, harm := range a.assessed.Items {
 		for i, action := range plan.Actions {
-			if _, name := apply.StoreName(action.Name); harm.NeedsForce() && action.Action == provision.Update && name == harm.Name {
+			_, name := apply.StoreName(action.Name)
+			causesHarm := action.Action == provision.Update && name == harm.Name
+			if causesHarm && harm.NeedsForce() {
 				plan.Actions[i].Action = provision.Refuse
 				plan.Actions[i].Reason = harm.Text + ": make this change with cotalctl apply"
 				a.assessed.Items[at].Effect = apply.Note
@@ -108,17 +114,19 @@ func (a assessor) leaveHarmToApply(plan *provision.Plan) {
 // assessGrants finds what a new version of the contract does to its users.
 func (a assessor) assessGrants(accountPlan *AccountPlan) error {
 	stored, err := record.StoredVersion(a.space.Recorded)
-	if err == nil && a.space.Version != "" && a.space.Version != stored {
+	isNewVersion := a.space.Version != "" && a.space.Version != stored
+	if err == nil && isNewVersion {
 		a.auditInvariants()
 		a.checkLifecycles()
 		a.noteNeeds()
 	}
-	rows := a.versions.Rows()
+	rows := a.versions.Rows() // what each profile gains and loses
 	if err != nil || len(rows) == 0 {
 		return err
 	}
 	a.assessed.Add(rows...)
-	return cmp.Or(a.noteReissues(sorted.Set(slice.Map(rows, func(i apply.Item) string { return i.Name }))), a.noteScopedUsers(accountPlan))
+	editedProfiles := sorted.Set(slice.Map(rows, func(i apply.Item) string { return i.Name }))
+	return cmp.Or(a.noteReissues(editedProfiles), a.noteScopedUsers(accountPlan))
 }
 
 // noteNeeds reports the required grants that a copy of a built-in contract lacks.
@@ -153,6 +161,7 @@ func (a assessor) auditInvariants() {
 		warn("not all of it compiles, so mint may fail: " + first)
 	}
 	own := slice.Group(s.Contract.Invariants, func(inv *contract.Invariant) string { return inv.Code })
+	// Only unwaived errors of the contract's own invariants count, and not those of the built-in checks.
 	breaks := func(f audit.Finding) bool { return f.Severity == audit.Error && f.Counts() && own[f.Code] != nil }
 	broken := slice.Filter(cmp.Or(report, &audit.Report{}).Findings, breaks)
 	for _, found := range sorted.Values(slice.Group(broken, func(f audit.Finding) string { return f.Subject })) {
@@ -200,6 +209,7 @@ func (a assessor) mintedUnder(version string) (*assess.Version, error) {
 	return assess.NewVersion(was, topology, a.space.Name, a.space.Recorded.Replicas)
 }
 
+// mintsDifferently reports whether the new version gives a credential other permissions, or other terms such as its lifetime and limits.
 func (a assessor) mintsDifferently(was *assess.Version, i keydir.Issued) bool {
 	sameTerms := maps.Equal(was.Terms(i.Profile), a.versions.Next.Terms(i.Profile))
 	loses := func(from, to *contract.Contract) bool { return minted.LostBy(from, to, a.space.Recorded, i) != "" }

@@ -15,15 +15,16 @@ import (
 // updated, so even a new credential would get those messages. "cotalctl apply" does this check for the spaces that it manages.
 func (a assessor) checkConsumers(plan *provision.Plan) error {
 	s := a.space
-	if !s.Provisioned() || s.ManagedByApply() || s.Request.CutFrom != "" {
+	switchesContract := s.Request.CutFrom != ""
+	if !s.Provisioned() || s.ManagedByApply() || switchesContract {
 		return nil
 	}
-	shape, err := resources.Declare(s.Contract, s.Topology, s.Name, s.Info.Replicas)
+	declared, err := resources.Declare(s.Contract, s.Topology, s.Name, s.Info.Replicas)
 	if err != nil {
 		return err
 	}
-	for _, store := range target.StoresOf(plan, shape) {
-		if store.Actual == nil || !shape.NamesConsumers(store.Account, store.Stream) {
+	for _, store := range target.StoresOf(plan, declared) {
+		if store.Actual == nil || !declared.NamesConsumers(store.Account, store.Stream) {
 			continue
 		}
 		target.ObserveConsumers(s.Env.Context, store, s.session)
@@ -31,7 +32,7 @@ func (a assessor) checkConsumers(plan *provision.Plan) error {
 			a.assessed.Warn(apply.Unmet, apply.KindStream, store.Label, "its consumers cannot be checked, because not all of them have answered")
 		}
 		for _, c := range store.Consumers {
-			if part := shape.BeyondRows(resources.Existing{Account: store.Account, Stream: store.Next(), Config: c.Config}); part != "" {
+			if part := declared.BeyondRows(resources.Existing{Account: store.Account, Stream: store.Next(), Config: c.Config}); part != "" {
 				a.assessed.Warn(apply.Unmet, apply.KindConsumer, store.Label+"/"+c.Name,
 					"this consumer still delivers "+string(part)+", which is more than the contract grants")
 			}

@@ -26,7 +26,8 @@ var schemaLine = lazy.Regexp(`\A# yaml-language-server: .*\n`)
 // contractActions returns plan lines for the differences from the stored contract, and for the credentials that become overprivileged.
 func contractActions(s *Space) ([]provision.Action, error) {
 	stored, err := record.StoredVersion(s.Recorded)
-	if err != nil || s.Version == "" && stored == "" {
+	noStoredFiles := s.Version == "" && stored == "" // before and after, the contract is built in or is an applied policy
+	if err != nil || noStoredFiles {
 		return nil, err
 	}
 	stored = record.VersionOr(stored, s.Recorded.Contract)
@@ -35,7 +36,7 @@ func contractActions(s *Space) ([]provision.Action, error) {
 		return nil, noteUnversioned(s)
 	}
 	var actions []provision.Action
-	onlyExtends := record.BuiltIn(stored) && s.Contract.Base != nil && s.Contract.Base.Name == stored
+	onlyExtends := record.BuiltIn(stored) && s.Contract.Base != nil && s.Contract.Base.Name == stored // the new contract builds on the old
 	if stored != next && !onlyExtends {
 		was, _ := record.ContractFiles(record.AtEarlierVersion(s.Recorded, stored).Contract)
 		changed := provision.Action{Kind: provision.KindContract, Name: s.Contract.Name, Action: provision.Update, Diff: []string{}}
@@ -150,7 +151,7 @@ func SourceOf(s *Space) *Source {
 	from := &Source{Records: target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}, Name: s.Contract.Name, Path: s.Info.Contract,
 		InForce: stored == s.Version}
 	switch {
-	case files.Inside(from.Records.Home, from.Path):
+	case files.Inside(from.Records.Home, from.Path): // the directory's own copy
 		return nil
 	case info.IsDir():
 		from.Texts = s.texts

@@ -16,16 +16,25 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// accountActions returns the first lines of the plan: what refuses a cutover, and then each account with its signing key.
-func accountActions(s *Space, accountPlan *AccountPlan) ([]provision.Action, error) {
+// checkScopedKeys refuses a contract under which a scoped key would break an invariant. Minting cannot catch that, because the key's users
+// get the new rows without being minted again.
+func checkScopedKeys(s *Space) error {
+	if len(s.Contract.Invariants) == 0 {
+		return nil
+	}
 	for _, k := range s.Info.Scoped {
-		if len(s.Contract.Invariants) == 0 {
-			break
+		if err := checkScoped(s.Loaded, k, nil); err != nil {
+			return exit.Refused(fmt.Errorf("scoped key %s: %v", k.Name, err), "correct the row, or first run cotalctl deprovision scoped "+k.Name)
 		}
-		if err := checkScoped(s.Loaded, k, nil); err != nil { // the key's users get the new rows without being minted again
-			return nil, exit.Refused(fmt.Errorf("scoped key %s: %v", k.Name, err),
-				"correct the row, or first run cotalctl deprovision scoped "+k.Name)
-		}
+	}
+	return nil
+}
+
+// accountActions checks the scoped keys, and returns the first lines of the plan: each account with its signing key. In a cutover (the
+// switch of a space to another contract), a line with the action "refuse" comes first for each old durable that is in the way.
+func accountActions(s *Space, accountPlan *AccountPlan) ([]provision.Action, error) {
+	if err := checkScopedKeys(s); err != nil {
+		return nil, err
 	}
 	actions, err := cutoverRefusals(s)
 	if err != nil {
@@ -47,11 +56,13 @@ func readVersions(s *Space, assessed *apply.Plan) (replaced *contract.Contract, 
 	stored, err := record.StoredVersion(s.Recorded)
 	stored = record.VersionOr(stored, s.Recorded.Contract)
 	stays := stored == "" || stored == record.VersionOr(s.Version, s.Info.Contract)
-	if err != nil || stays || s.Request.CutFrom != "" {
+	isCutover := s.Request.CutFrom != ""
+	if err != nil || stays || isCutover {
 		return nil, change, err
 	}
 	replaced, topology, err := record.Choice{}.Load(record.AtEarlierVersion(s.Recorded, stored))
 	if err != nil {
+		// The effect Deletes makes this count as a change that may lose messages.
 		assessed.Add(apply.Item{Mark: apply.Look, Kind: apply.KindContract, Name: s.Contract.Name, Effect: apply.Deletes, Cause: s.Version,
 			Text: "the version in force cannot be read, so waiting messages may lose their reader unnoticed"})
 		return nil, change, nil
@@ -67,14 +78,15 @@ func readVersions(s *Space, assessed *apply.Plan) (replaced *contract.Contract, 
 	return replaced, assess.Between(old, next), nil
 }
 
-// planStores compares the streams, buckets and durables with the servers. It does not ask the accounts in withoutStores.
+// planStores plans the streams, buckets and durables. It does not ask the accounts in withoutStores. An embedded broker first gets back the
+// space's memory stores, which it has started without, so that the plan does not show them as new.
 func planStores(s *Space, withoutStores []string, versions assess.Change) (*provision.Plan, error) {
 	if s.Provisioned() {
 		if err := s.recreateMemoryStores(withoutStores...); err != nil {
 			return nil, err
 		}
 	}
-	s.session.Close()
+	s.session.Close() // the new session knows more about the servers
 	s.session = observedStores(s, versions).Open()
 	plan, err := s.session.Plan(s.Env.Context, withoutStores)
 	if err != nil {
@@ -86,21 +98,25 @@ func planStores(s *Space, withoutStores []string, versions assess.Change) (*prov
 // observedStores returns [Space.Stores] with the facts about the servers that let a plan foresee refusals and harm.
 func observedStores(s *Space, versions assess.Change) *provision.Space {
 	sp := s.Stores()
-	provision.SetCapacities(sp, s.Servers.Capacities())
+	provision.SetCapacities(sp, s.Servers.Capacities()) // the free storage that the doctor has seen
 	sp.Servers = len(s.Servers.Examined())
 	if s.Servers.Dialer != nil {
 		sp.Observe = s.Servers.observe
 	}
-	if versions.Edited && s.Servers.Broker != nil {
+	if contractChanges := versions.Edited; !contractChanges {
+		return sp
+	}
+	if s.Servers.Broker != nil { // the doctor does not check an embedded broker, so ask that broker for its free storage
 		provision.SetCapacities(sp, capacityOf(s.Servers.Broker))
 	}
-	if versions.Edited {
-		sp.Earlier = sorted.Set(slice.Map(sorted.Values(versions.Old.Places()), func(at travel.Place) string { return at.Account }))
-	}
+	// The plan also lists the streams of each account in which the old contract has stores.
+	oldStores := sorted.Values(versions.Old.Places())
+	sp.Earlier = sorted.Set(slice.Map(oldStores, func(at travel.Place) string { return at.Account }))
 	return sp
 }
 
-// planDirectory returns the steps that change only the directory and the system account.
+// planDirectory returns the steps that change only the directory and the system account: the paths in a copied directory, the system keys,
+// the stored contract, and the setting --shares. It fails if the contract's files are gone, except in a shared state.
 func planDirectory(s *Space) ([]provision.Action, *SystemEdit, error) {
 	moved, err := s.copyOf().Actions()
 	if err != nil {

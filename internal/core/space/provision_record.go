@@ -25,6 +25,7 @@ type wantedSpace struct {
 
 // nextRecord returns the new content of space.yaml: old with the request merged in. It refuses to change the topology or a setting.
 func (s wantedSpace) nextRecord(old record.Record) (keydir.SpaceInfo, error) {
+	// The fields that other commands manage are copied from old.
 	info := keydir.SpaceInfo{Topology: s.Topology.Name, Settings: map[string]string{}, Replicas: max(1, old.Replicas), Scoped: old.Scoped,
 		Callout: old.Callout, Plane: old.Plane, LedgerFirst: old.LedgerFirst, Away: old.Away}
 	var err error
@@ -45,7 +46,7 @@ func (s wantedSpace) nextRecord(old record.Record) (keydir.SpaceInfo, error) {
 	if info.Shares, err = s.shares(old); err != nil {
 		return info, err
 	}
-	if info.CutAt, err = s.cutAt(old); err != nil {
+	if info.CutAt, err = s.cutAt(old); err != nil { // this also refuses a change of contract that is not allowed
 		return info, err
 	}
 	if old.Topology != "" && old.Topology != s.Topology.Name {
@@ -59,7 +60,7 @@ func (s wantedSpace) nextRecord(old record.Record) (keydir.SpaceInfo, error) {
 	}
 	for _, choice := range sorted.Values(s.Contract.Settings) {
 		given, was := s.Request.Settings[choice.Name], old.Settings[choice.Name]
-		if given != "" && was != "" && given != was {
+		if changes := given != "" && was != "" && given != was; changes {
 			return info, exit.Refused(fmt.Errorf("setting %s of space %s cannot be %q: it was provisioned with %q", choice.Name, s.Name, given, was),
 				"a setting applies only when the space is first provisioned: edit the stored record itself")
 		}
@@ -82,7 +83,8 @@ func (s *Space) WriteRecord() error {
 }
 
 // sameContract refuses to switch a space to a contract of another name, which would strand its profiles and resources. It allows a new edition, an
-// overlay, a declared successor or predecessor, and a new path. The old path may be gone, so it is read only if the record has no name.
+// overlay (a contract that extends the old one), a declared successor or predecessor, and a new path. The old path may be gone, so it is read
+// only if the record has no name.
 func (s wantedSpace) sameContract(old record.Record) error {
 	if old.Contract == "" || s.Request.Contract == "" {
 		return nil
@@ -102,10 +104,11 @@ func (s wantedSpace) sameContract(old record.Record) error {
 	}
 	before, topology, _, err := LoadProvisioned(s.Env, record.Choice{}, old)
 	succeeds := slices.Contains(s.Contract.Succeeds, was)
+	precedes := err == nil && slices.Contains(before.Succeeds, s.Contract.Name)
 	switch {
 	case succeeds && err != nil:
 		return err
-	case succeeds, err == nil && slices.Contains(before.Succeeds, s.Contract.Name):
+	case succeeds || precedes:
 		return s.keepsStores(before, topology)
 	}
 	hint := "a space keeps its contract: provision another space, or write succeeds: [" + was + "] in the contract.yaml of a compatible version"

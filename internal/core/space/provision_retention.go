@@ -27,14 +27,16 @@ func refuseShortRetention(s record.Loaded, plan *provision.Plan, now time.Time) 
 			minimums["max_age"] = int64(inv.MinAge)
 		}
 		maps.Copy(minimums, inv.Settings)
-		for _, id := range inv.On {
+		for _, id := range inv.On { // the stores that the invariant is about
 			waived := slices.ContainsFunc(s.Contract.Waivers, func(w *contract.Waiver) bool {
 				return w.Code == inv.Code && w.About == id && !w.Expired(now)
 			})
 			for _, key := range sorted.Keys(minimums) {
 				required, stated := minimums[key].(int64)
 				limit, _ := s.Contract.Resources[id].Config[key].(int64)
-				if !stated || !jsmodel.Stream.Of(key).Drops || !keepsLess(limit, required) || waived {
+				isRetentionLimit := stated && jsmodel.Stream.Of(key).Drops // at this limit, a stream removes messages
+				tooShort := isRetentionLimit && keepsLess(limit, required)
+				if !tooShort || waived {
 					continue
 				}
 				why := fmt.Sprintf("%s would drop messages that invariant %s (%s) keeps: change the invariant too, if that is intended",

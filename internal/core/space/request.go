@@ -28,7 +28,7 @@ type Request struct {
 	PlanOnly bool              // nothing may change, not even the directory
 	Offline  bool              // change only the directory, although it has external servers
 	Fit      *FitRequest       // if set, the doctor runs first
-	CutFrom  string            // the old contract in a cutover
+	CutFrom  string            // the old contract, if the space is switching to another one (a cutover)
 	Unread   bool              // continue even if the contract fails to load
 	Patient  bool              // wait for a cluster that is forming, whatever the purpose
 	Shared   bool              // the directory is a shared state, so the path of its contract may be that of another machine
@@ -43,7 +43,7 @@ type Request struct {
 
 	operator          *Operator     // see [Under]
 	stated            census.Stated // the servers that the user expects, see [On]; Fit takes precedence
-	forget, ownLogins []string      // see [target.Request]
+	forget, ownLogins []string      // the servers to drop from the records, and the leaf nodes that have logins of their own
 }
 
 // On returns a request for a space of dir, on these servers.

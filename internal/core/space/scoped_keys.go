@@ -34,7 +34,8 @@ func ProvisionScoped(s *Space, r ScopedRequest) (*Change, error) {
 		return nil, err
 	}
 	known := slices.ContainsFunc(s.Info.Scoped, func(k keydir.ScopedKey) bool { return k.Name == r.Name && k.Profile == profile.Name })
-	if s.Info.Plane && record.Ledgered(profile) && !known {
+	onlyPlaneIssues := s.Info.Plane && record.Ledgered(profile)
+	if onlyPlaneIssues && !known {
 		return nil, record.OnlyByPlane(s.Name, profile, record.ActivateHint)
 	}
 	account, err := record.AccountOf(s.Contract, s.Topology, profile, r.Account)
@@ -71,6 +72,7 @@ func checkScoped(s record.Loaded, k keydir.ScopedKey, pos map[string]problem.Pos
 	return credential.CheckTemplate(s.Contract, s.Topology, t, jwtplan.Fixed(k, s.Name, pos))
 }
 
+// planScopedKey plans to store next. It keeps the key pair of an existing key of that name, unless its seed is lost.
 func planScopedKey(s *Space, next keydir.ScopedKey) (*Change, error) {
 	old, exists := s.Info.ScopedKey(next.Name)
 	if exists && (old.Profile != next.Profile || old.Account != next.Account) {
@@ -78,7 +80,7 @@ func planScopedKey(s *Space, next keydir.ScopedKey) (*Change, error) {
 			next.Name, next.Profile, next.Account, old.Profile, old.Account),
 			"name another key, or remove this one: cotalctl deprovision scoped "+next.Name)
 	}
-	edit := AccountEdit{onlyScoped: next.Name, Keep: true}
+	edit := AccountEdit{onlyScoped: next.Name, Keep: true} // nothing else in the account changes
 	storeSeed := func() error { return nil }
 	keyAction := provision.None
 	if usable, err := s.HasSeedOf(old); err != nil {
@@ -125,6 +127,7 @@ func planScopedEdit(s *Space, edit AccountEdit, k keydir.ScopedKey, keyAction st
 	if keyAction == provision.None && len(key.Diff) > 0 {
 		key.Action = provision.Update
 	}
+	// The key's own line shows the details, so the account's line only names the key.
 	account.Diff = slices.DeleteFunc(account.Diff, func(line string) bool { return strings.HasPrefix(line, "signing_keys.") })
 	if acc.Change != keydir.None {
 		account.Diff = append(account.Diff, "signing keys: "+key.Action+" scoped "+k.Name)

@@ -34,11 +34,11 @@ type Servers struct {
 	Broker   *embedded.Server // nil unless it runs in this process
 	NoServer bool             // no broker runs, and another command has the directory's stores
 	Primary  accounts.Link    // the link to the broker that the command addresses first; it connects on demand
-	Set      *brokers.Set     // all linked brokers; nil until Home's servers are counted, and if they cannot be counted
+	Set      *brokers.Set     // all linked brokers; nil until Primary's servers are counted, and if they cannot be counted
 
 	own      *keydir.Running     // the broker that runs on the directory, if the command uses that broker
-	compared bool                // see [condition.Facts]
-	inSync   bool                // see [condition.Facts]
+	compared bool                // the accounts' revisions were compared with those on running servers
+	inSync   bool                // those servers have all that the directory's accounts say
 	searched bool                // Servers.search has looked for the other brokers
 	said     []string            // the texts that [Servers.Say] has printed
 	Fitness  *Fitness            // nil if the doctor did not run
@@ -56,12 +56,13 @@ func (v *Servers) Say(text string) {
 // External reports whether the command uses servers that run outside this process.
 func (v *Servers) External() bool { return v.Broker == nil && !v.NoServer }
 
-// Start finds the broker: the named server, or else the broker that runs on the directory, or else a new embedded broker.
+// Start finds the broker: the batch's, the named server, the broker that runs on the directory, or else a new embedded broker. Without the
+// directory's lock it starts none, and sets NoServer. It then renews the system credentials if they are due.
 func (v *Servers) Start() error {
 	switch b := v.Env.batch; {
 	case b.hasBroker():
 		v.use(b.broker)
-	case v.url != "":
+	case v.url != "": // the user has named the servers
 	case !v.Dir.Locked(): // this is a revocation, and another command may have the lock
 		running := v.Dir.Serving(v.Env.Context)
 		v.NoServer = running == nil
@@ -79,15 +80,18 @@ func (v *Servers) Start() error {
 		v.preferAnswering()
 	}
 	// Renew through an embedded broker only if the directory has no other servers, because those would refuse the new credentials.
-	if remote, err := v.Dir.Servers(); v.Broker == nil || err == nil && len(remote) == 0 {
+	remote, err := v.Dir.Servers()
+	noOtherServers := err == nil && len(remote) == 0
+	if v.Broker == nil || noOtherServers {
 		v.renewal().ifDue()
 	}
 	return nil
 }
 
+// embed starts an embedded broker. If a broker runs on the directory already, it uses that one.
 func (v *Servers) embed() error {
 	config := serverOptions(v.contract)
-	config.Port = -1
+	config.Port = -1 // any free port
 	broker, err := embedded.Start(v.Env.Context, embedded.Options{Dir: v.Dir, Config: config, Stopping: v.Env.Stopping})
 	if running, ok := errors.AsType[*embedded.RunningError](err); ok {
 		v.own = &running.Running

@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// link connects the account writer to the first broker (v.Home). It does not wait for servers that are slow to answer.
+// link connects the account writer to the first broker (v.Primary). It does not wait for servers that are slow to answer.
 func (v *Servers) link() error {
 	switch {
 	case v.writer.Links != nil || v.NoServer:
@@ -41,7 +41,9 @@ func (v *Servers) link() error {
 	if err = v.connectDoctor(); err == nil {
 		v.Set, err = brokers.Open(v.Env.Context, config, &v.Primary)
 	}
-	mayStayUncounted := config.Roll.Stated.Skip || record.RequireRole(v.contract, contract.RoleDoctor) != nil
+	doctorSkipped := config.Roll.Stated.Skip
+	lacksDoctorRole := record.RequireRole(v.contract, contract.RoleDoctor) != nil
+	mayStayUncounted := doctorSkipped || lacksDoctorRole
 	switch {
 	case err == nil:
 		if err := v.checkCounted(&v.Primary); err != nil {
@@ -60,7 +62,8 @@ func (v *Servers) link() error {
 	return nil
 }
 
-// KnownBrokers returns the addresses at which a directory looks for its servers, and the servers that it expects.
+// KnownBrokers returns the addresses at which a directory looks for its servers, and the servers that it expects (the Roll). The result
+// lacks the servers that req forgets, and has the leaf nodes that req declares to have logins of their own. Nothing is stored.
 func KnownBrokers(d *keydir.Dir, req Request) (brokers.Config, error) {
 	known, err := keydir.KnownTo(d)
 	forget(&known, req.forget...)
@@ -103,7 +106,10 @@ func (v *Servers) linkTo(url string) (l *accounts.Link, err error) {
 	return l, err
 }
 
-// checkCounted refuses servers that do not trust the directory's operator key, and for a strict purpose also servers whose clock is off. A
+// noAccount makes [accounts.Link.CheckTrusts] judge only by the keys that the servers report, and not by who has signed an account.
+const noAccount = ""
+
+// checkCounted refuses servers that do not trust the directory's operator key, and with needsAllServers also servers whose clock is off. A
 // revocation skips the check of the key here, so that the revocation is recorded before its push fails.
 func (v *Servers) checkCounted(l *accounts.Link) error {
 	c := l.Census
@@ -115,14 +121,18 @@ func (v *Servers) checkCounted(l *accounts.Link) error {
 	if err := v.learnKeys(c.Connected.Operators); err != nil || v.noWait || v.rekeys {
 		return err
 	}
-	return v.WithRemedy(l.CheckTrusts("", v.Dir.SignerKey()))
+	return v.WithRemedy(l.CheckTrusts(noAccount, v.Dir.SignerKey()))
 }
 
+// learnKeys makes the directory accept the signing keys that its external operator has added, and stores them if the run may write. A
+// revocation that cannot get the lock goes on, and only pushes.
 func (v *Servers) learnKeys(operators []*jwt.OperatorClaims) error {
 	learn := func() bool {
 		return slices.ContainsFunc(operators, func(op *jwt.OperatorClaims) bool { return keydir.LearnKeys(v.Dir, op) })
 	}
-	if !learn() || v.Req.PlanOnly || v.writer.PushOnly {
+	foundNew := learn()
+	readOnly := v.Req.PlanOnly || v.writer.PushOnly
+	if !foundNew || readOnly {
 		return nil
 	}
 	err := v.writer.Update(v.Env.Context, func(accounts.Locked) error {
@@ -139,7 +149,7 @@ func (v *Servers) learnKeys(operators []*jwt.OperatorClaims) error {
 // LinkAll connects the account writer to every running broker of the directory. It waits for servers that may still answer.
 func (v *Servers) LinkAll() error { return v.search(nil, nil) }
 
-// search implements [Servers.LinkAll]. found and waiting are the callbacks of a [brokers.Search], and may be nil.
+// search implements [Servers.LinkAll]. It calls found whenever there are more servers, and waiting before a long wait. Both may be nil.
 func (v *Servers) search(found func() error, waiting func(error)) error {
 	if err := v.link(); err != nil || v.searched || v.Set == nil {
 		return err
@@ -147,7 +157,7 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 	v.searched = true
 	o := brokers.Search{Until: time.Now().Add(v.Timeout), Waiting: waiting, Found: func() error {
 		v.writer.Links = v.Set.Links()
-		v.writer.DropReadings()
+		v.writer.DropReadings() // the cached JWTs lack those of the new servers
 		switch {
 		case found != nil:
 			return found()
@@ -156,6 +166,7 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 		}
 		return nil
 	}}
+	// o.Until ends the wait for a silent server, and o.Forming the wait for a cluster that has just started.
 	switch limit := retry.Limit(v.Env.Context, v.Timeout); {
 	case v.noWait && v.Req.PlanOnly:
 		o.Until = time.Now()
@@ -178,12 +189,12 @@ func (v *Servers) CheckAllReached() error {
 	if err := v.LinkAll(); err != nil {
 		return err
 	}
-	coverage := v.Set.Roll().Call()
+	coverage := v.Set.Roll().Call() // compares the expected servers with those that have answered; a gap is a missing server
 	for _, note := range coverage.Notes {
 		v.Say("note: " + note)
 	}
 	if len(coverage.Gaps) > 0 && !v.Req.PlanOnly { // the next run must report a missing leaf node even if it has left by then
-		_ = v.remember("") // this run fails anyway
+		_ = v.remember("") // records no new URL; the error is dropped because this run fails anyway
 	}
 	return cmp.Or(coverage.Err(), v.Result.Lost)
 }
@@ -192,16 +203,21 @@ func (v *Servers) CheckAllReached() error {
 func (s *Space) MissedServers() error { return s.Servers.CheckAllReached() }
 
 // OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It returns a line for each account that was not
-// pushed to them, and the findings about their issuers. err says which servers could not be asked, or is [ErrPinned]. linked says whether the named
-// broker has leaf nodes, a hub or gateways.
+// pushed to them, and the findings about their issuers (the auth callout and the plane). err says which servers could not be asked, or is
+// [ErrPinned]. linked says whether the named broker has leaf nodes, a hub or gateways.
 func OthersBehind(env *Env, req Request, linked bool) (lines []string, issuers []issuer.Finding, err error) {
 	d, err := keydir.OpenRecords(req.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
 	known, err := keydir.KnownTo(d)
-	if err != nil || !linked && !d.Guest() && known.Equal(census.Memory{}) {
+	if err != nil {
 		return nil, nil, err
+	}
+	externalOperator := d.Guest()
+	remembersServers := !known.Equal(census.Memory{})
+	if worthChecking := linked || externalOperator || remembersServers; !worthChecking {
+		return nil, nil, nil
 	}
 	req.PlanOnly = true
 	s, err := Open(env, req, toInspect)
@@ -219,12 +235,13 @@ func OthersBehind(env *Env, req Request, linked bool) (lines []string, issuers [
 	return lines, issuers, cmp.Or(err, issuersErr, coverage.Err())
 }
 
+// notPushedLines returns a line for each account whose current JWT a broker other than the first lacks. It may fail with [ErrPinned].
 func notPushedLines(v *Servers) (lines []string, err error) {
 	own, err := v.writer.InOrder()
 	if err != nil {
 		return nil, err
 	}
-	if !v.Dir.Guest() {
+	if ownsSystemAccount := !v.Dir.Guest(); ownsSystemAccount {
 		own = append(own, v.Dir.System())
 	}
 	if err := v.CheckAdmitted(); err != nil {

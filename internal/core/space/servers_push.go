@@ -28,7 +28,8 @@ func (v *Servers) JWTsOf(account string) ([]string, error) {
 	return v.writer.ServerJWTs(v.Env.Context, account)
 }
 
-// PushAndVerify returns once every server that answers enforces all accounts of the space. It fails if this copy of the directory is superseded.
+// PushAndVerify returns once every server that answers enforces all accounts of the space. It fails if another copy of the directory has
+// changed one of them.
 func (v *Servers) PushAndVerify() error {
 	if err := target.InTurn(v.LinkAll, v.PushToLinked); err != nil {
 		return err
@@ -41,6 +42,7 @@ func (v *Servers) PushToLinked() (err error) {
 	if v.Result, err = v.writer.PushAndVerify(v.Env.Context); err != nil {
 		return v.WithRemedy(err)
 	}
+	// The push has succeeded. Result.Lost keeps the reason why it may be incomplete or be undone, for the command to report at its end.
 	v.Result.Lost = cmp.Or(v.Result.Lost, refreshCopies(v))
 	v.noteComparison(v.Result.Superseded)
 	v.NotePushed()
@@ -59,7 +61,7 @@ func (v *Servers) pushAndVerifySystem() (err error) {
 func (v *Servers) WithRemedy(err error) error {
 	preload := fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Arg(v.Req.Dir))
 	switch {
-	case errors.Is(err, accounts.ErrUntrusted) && v.Dir.Guest():
+	case errors.Is(err, accounts.ErrUntrusted) && v.Dir.Guest(): // the directory is under an external operator
 		return exit.Refused(err, "nothing was pushed; give the directory a key that they trust, which also pushes its revocations: "+
 			"cotalctl provision space "+v.space+" --operator "+show.Arg(v.Dir.OperatorName())+", or --operator-key FILE with --creds FILE")
 	case errors.Is(err, accounts.ErrUntrusted):
@@ -101,10 +103,11 @@ func (s *Space) Configured() (bool, error) {
 	return s.Dir.ConfigHolds(s.Name)
 }
 
+// copyOf returns nil unless the directory was copied or moved, and still has paths of its old location.
 func (s *Space) copyOf() *record.Copy {
 	c := record.CopyOf(s.Dir)
 	if c != nil && s.Request.Contract != "" {
-		c.Skip = s.Name
+		c.Skip = s.Name // this space gets the path of its contract from the request
 	}
 	return c
 }
@@ -113,7 +116,8 @@ func (s *Space) copyOf() *record.Copy {
 // loaded the accounts without the revocation, and needs a push.
 func (v *Servers) AwaitOwnBroker() error {
 	ctx := v.Env.Context
-	if !v.NoServer || !keydir.Awaited(ctx, v.Dir) {
+	startingOrFrozen := v.NoServer && keydir.Awaited(ctx, v.Dir)
+	if !startingOrFrozen {
 		return nil
 	}
 	limit := time.Until(v.began.Add(v.Req.Timeout))
@@ -125,7 +129,7 @@ func (v *Servers) AwaitOwnBroker() error {
 			v.url = running.URL
 			return false, target.InTurn(v.CheckAccess, v.link)
 		}
-		if !keydir.Awaited(ctx, v.Dir) {
+		if !keydir.Awaited(ctx, v.Dir) { // the broker has exited
 			return false, nil
 		}
 		return true, exit.Refused(fmt.Errorf("the revocation is recorded, but the broker that runs on %s does not answer", show.Path(v.Req.Dir)),

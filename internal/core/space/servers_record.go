@@ -36,17 +36,18 @@ func (v *Servers) remember(urls string) error {
 	}
 	edit := func(k *keydir.Known) {
 		forget(k, v.Req.forget...)
-		k.Memory = k.Declare(v.Req.ownLogins...)
+		k.Memory = k.Declare(v.Req.ownLogins...) // the leaf nodes that have logins of their own
 		k.Servers = slice.AppendNew(k.Servers, fresh...)
 		if o := v.Req.operator; o != nil && o.Store != "" {
 			k.Stores = slice.AppendNew(k.Stores, o.Store)
 		}
-		if v.searched {
+		if v.searched { // add the servers that this run has found
 			expected := v.Set.Roll()
 			expected.Memory = k.Memory
 			k.Memory = expected.Remembered()
 		}
 	}
+	// Try the edit in memory first, so that the lock is taken only if something changes.
 	before := fmt.Sprint(known)
 	edit(&known)
 	if fmt.Sprint(known) == before {
@@ -67,8 +68,9 @@ func unrecorded(v *Servers, known keydir.Known, urls string) (fresh []keydir.Ser
 		return nil, nil
 	}
 	running, err := v.Dir.RunningBroker(v.Env.Context)
-	onlyOne := len(v.Reached()) < 2 && len(v.Set.Roll().Strangers) == 0
-	if running != nil && onlyOne && v.connected[running.ServerID] != "" {
+	onlyOne := len(v.Reached()) < 2 && len(v.Set.Roll().Strangers) == 0 // a stranger is a server that admits no user of this operator
+	isOwnBroker := running != nil && v.connected[running.ServerID] != ""
+	if isOwnBroker && onlyOne {
 		return nil, nil
 	}
 	if errors.Is(err, keydir.ErrLocked) {
@@ -81,8 +83,11 @@ func unrecorded(v *Servers, known keydir.Known, urls string) (fresh []keydir.Ser
 // not exist, so it is no reason to fail.
 func (v *Servers) NoteSilent() error {
 	known, err := keydir.KnownTo(v.Dir)
-	if err != nil || v.Set == nil || v.Req.stated.Servers > 0 || v.Set.Roll().HasGaps() {
+	if err != nil || v.Set == nil {
 		return err
+	}
+	if v.Req.stated.Servers > 0 || v.Set.Roll().HasGaps() { // the user has stated the number of servers, or one is known to be missing
+		return nil
 	}
 	configured := slice.Filter(known.Servers, func(at keydir.Server) bool { return at.By == keydir.ByConfig })
 	var silent []string
@@ -90,7 +95,7 @@ func (v *Servers) NoteSilent() error {
 		slice.Map(configured, func(at keydir.Server) string { return at.Address }),
 		slice.Map(strings.Split(v.url, ","), servermemory.Address),
 	} {
-		if len(addresses) > len(v.Result.Servers) {
+		if len(addresses) > len(v.Result.Servers) { // more addresses than servers have the push: keep those at which no server runs
 			silent = sorted.Set(silent, slices.DeleteFunc(addresses, v.Set.Greets))
 		}
 	}
@@ -139,13 +144,14 @@ func Forget(env *Env, dir, name string, ownLogins bool) (removed []string, err e
 		removed = forget(k, name)
 		if ownLogins {
 			k.Memory = k.Declare(name)
-			k.Gone = gone
+			k.Gone = gone // forget has taken the name for a cluster that is gone, but it names leaf nodes
 		}
 	}
 	err = WriterOf(env, d, "", 0).Update(env.Context, func(accounts.Locked) error { return keydir.EditKnown(d, edit) })
 	return removed, err
 }
 
+// forget removes the named servers from k, with the addresses that lead only to them. It describes what it has removed.
 func forget(k *keydir.Known, names ...string) (removed []string) {
 	var addresses []string
 	k.Memory, removed, addresses = k.Forget(names...)

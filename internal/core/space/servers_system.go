@@ -23,8 +23,8 @@ func OldPusher(v *Servers) (*nats.Conn, chan struct{}, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	next, err := v.Dir.SystemNext()
-	if err != nil || used.Issuer == next {
+	newSigningKey, err := v.Dir.SystemNext()
+	if err != nil || used.Issuer == newSigningKey {
 		return nil, nil, err
 	}
 	old, closed := v.Primary.Pusher, make(chan struct{})

@@ -32,6 +32,7 @@ func ConnectedUsers(s *Space, acc *keydir.Account) ([]keydir.Issued, error) {
 	}
 	out := make([]keydir.Issued, len(users))
 	for i, u := range users {
+		// Fetched marks a client that gets a new credential by itself.
 		out[i] = keydir.Issued{User: u.User, Account: acc.Public, Issuer: u.Issuer, Profile: u.Name, Tags: u.Tags, IssuedAt: u.IssuedAt,
 			Expires: cmp.Or(u.Expires, credential.Never), Fetched: strings.HasSuffix(u.Client, SelfRenewing)}
 	}

@@ -25,7 +25,9 @@ func (e *Env) IssueIn(d *keydir.Dir, space, account string, o credential.Order) 
 	if err := checkLogins(o.Profile, acc); err != nil {
 		return nil, nil, err
 	}
-	o.Account, o.After, o.Judge = account, acc.Claims.Revocations[jwt.All], e.judge
+	o.Account = account
+	o.After = acc.Claims.Revocations[jwt.All] // the credential must be dated after the last revocation of all users
+	o.Judge = e.judge
 	cred, err := e.Minter().Issue(o, issuer)
 	return cred, issuer, err
 }

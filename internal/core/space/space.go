@@ -31,7 +31,7 @@ type Space struct {
 	ReleaseLock   func()             // unlocks the directory; nil if this Space has not locked it
 	unlocked      bool               // the lock was released early, after the servers were recorded
 	newKeys       []nkeys.KeyPair    // new signing keys, which Close wipes
-	plannedAgent  *keydir.Agent      // replaces the directory's agent while Dir is nil
+	plannedAgent  *keydir.Agent      // the source of new keys while Dir is nil; see [Space.Agent]
 	texts         map[string][]byte  // the contract's files; set only while the contract is being provisioned
 	joined        []provision.Action // what [Join] has changed in the system account, or plans to change
 	session       *provision.Session
@@ -39,7 +39,7 @@ type Space struct {
 	declared      []string         // the contract's accounts, if useWithoutContract has replaced them with the directory's accounts
 	checked       bool             // [Space.Conditions] has let the command begin
 	logged        bool             // the doctor's result is in the log
-	restored      bool             // restoreMemory has run
+	restored      bool             // recreateMemoryStores has run
 }
 
 // Provisioned reports whether the space existed before this run.
@@ -68,7 +68,7 @@ func (s *Space) Close() {
 	}
 }
 
-// resolve loads the contract, and merges the request into the space's record.
+// resolve loads the contract, and merges the request into the space's record. It also reads the contract's files and their version.
 func (s *Space) resolve(recorded record.Record) (err error) {
 	if record.ManagedByApply(recorded) && s.Request.Contract != "" {
 		return exit.Refused(fmt.Errorf("space %s is managed by cotalctl apply", s.Name), "change it with cotalctl apply FILE")
@@ -90,8 +90,11 @@ func (s *Space) resolve(recorded record.Record) (err error) {
 		return err
 	}
 	wanted := wantedSpace{s.Loaded, s.Env, s.Request}
-	if s.Info, err = wanted.nextRecord(recorded); err != nil || !filepath.IsAbs(s.Info.Contract) {
+	if s.Info, err = wanted.nextRecord(recorded); err != nil {
 		return err
+	}
+	if !filepath.IsAbs(s.Info.Contract) { // a built-in contract or an applied policy has no files to store
+		return nil
 	}
 	next := record.OrStored(record.Record{SpaceInfo: s.Info, Dir: recorded.Dir, Space: s.Name})
 	var policy bool
@@ -101,7 +104,7 @@ func (s *Space) resolve(recorded record.Record) (err error) {
 	return nil
 }
 
-// prepare makes the directory if it is missing, locks it and connects.
+// prepare loads the contract, joins an external operator if there is one, makes the directory if it is missing, locks it and connects.
 func (s *Space) prepare() error {
 	before, err := record.Read(s.Request.Dir, s.Name)
 	if err != nil {
@@ -124,7 +127,8 @@ func (s *Space) prepare() error {
 		s.session = s.Stores().Open() // a session can plan without a broker
 		return nil
 	}
-	if !reflect.DeepEqual(s.Recorded, before) || record.Digest(s.Request.Choice, s.Recorded) != digest { // another command had the lock first
+	unchanged := reflect.DeepEqual(s.Recorded, before) && record.Digest(s.Request.Choice, s.Recorded) == digest
+	if !unchanged { // another command had the lock first
 		if err := s.resolve(s.Recorded); err != nil {
 			return err
 		}
@@ -149,7 +153,7 @@ func (s *Space) loadRecorded() error {
 	}
 	s.Info = s.Recorded.SpaceInfo
 	s.Contract, s.Topology, s.Version, err = LoadProvisioned(s.Env, s.Request.Choice, s.Recorded)
-	if err != nil && s.Request.Unread {
+	if contractOptional := s.Request.Unread; err != nil && contractOptional {
 		return s.useWithoutContract(err)
 	}
 	return err
@@ -162,7 +166,8 @@ func (s *Space) OpenDir() error {
 		return s.Lock()
 	}
 	if s.Request.PlanOnly {
-		if s.Dir, err = keydir.Open(s.Request.Dir); errors.Is(err, keydir.ErrNotMade) && record.IsVacant(s.Request.Dir) {
+		s.Dir, err = keydir.Open(s.Request.Dir)
+		if errors.Is(err, keydir.ErrNotMade) && record.IsVacant(s.Request.Dir) {
 			s.Dir = nil
 			return nil
 		}

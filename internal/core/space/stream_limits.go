@@ -19,13 +19,15 @@ import (
 // limits merges the requested limits into the recorded ones.
 func (s wantedSpace) limits(old record.Record) (keydir.Limits, error) {
 	asked := s.Request.Limits
-	if asked != (keydir.Limits{}) && (record.ManagedByApply(old) || !slices.ContainsFunc(sorted.Values(s.Contract.Resources), record.Adjustable)) {
+	adjustable := !record.ManagedByApply(old) && slices.ContainsFunc(sorted.Values(s.Contract.Resources), record.Adjustable)
+	if asked != (keydir.Limits{}) && !adjustable {
 		return asked, exit.Usage(fmt.Errorf("contract %s has no stream with a configurable size and age", s.Contract.Name),
 			"leave out --max-bytes and --max-age")
 	}
 	return keydir.Limits{MaxBytes: cmp.Or(asked.MaxBytes, old.Limits.MaxBytes), MaxAge: cmp.Or(asked.MaxAge, old.Limits.MaxAge)}, nil
 }
 
+// canShare reports whether the contract has a stream whose room the plane can divide among its senders.
 func (s wantedSpace) canShare() bool {
 	return slices.ContainsFunc(sorted.Values(s.Contract.Resources), record.Trimmed)
 }
@@ -39,7 +41,8 @@ func (s wantedSpace) shares(old record.Record) (bool, error) {
 	case asked != nil:
 		return *asked, nil
 	}
-	return old.Shares || old.Contract == "" && s.canShare(), nil
+	isNew := old.Contract == ""
+	return old.Shares || isNew && s.canShare(), nil
 }
 
 // sharesActions plans to give an existing space its shares, or to take them away.
@@ -62,7 +65,8 @@ func sharesActions(s *Space) []provision.Action {
 // explainRoom adds the space's reserved size to the error of a broker that lacks storage, if --max-bytes can change that size.
 func explainRoom(s record.Loaded, err error) error {
 	noJetStream := errors.Is(err, nats.ErrNoResponders) // a server that starts without room leaves JetStream off for some accounts
-	if !provision.NoRoom(err) && !noJetStream || s.Contract == nil {
+	mayLackRoom := provision.NoRoom(err) || noJetStream
+	if !mayLackRoom || s.Contract == nil {
 		return err
 	}
 	var reserved int64
@@ -78,9 +82,10 @@ func explainRoom(s record.Loaded, err error) error {
 		return exit.Failed(err, "if the server has less room than the space has reserved, raise its max_file_store; or stop it, and run this "+
 			"with a smaller --max-bytes and without --server")
 	}
-	size := fmt.Sprintf("%dMiB", reserved>>20)
-	if reserved%(1<<30) == 0 {
-		size = fmt.Sprintf("%dGiB", reserved>>30)
+	const mib, gib = 1 << 20, 1 << 30
+	size := fmt.Sprintf("%dMiB", reserved/mib)
+	if reserved%gib == 0 {
+		size = fmt.Sprintf("%dGiB", reserved/gib)
 	}
 	return exit.Failed(fmt.Errorf("space %s reserves %s for its messages, and the broker has no room for that: %w", s.Name, size, err),
 		"give a smaller --max-bytes, or make room: without max_file_store, a broker takes at most 3/4 of the free disk")

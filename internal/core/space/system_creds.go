@@ -25,10 +25,13 @@ var RoleSubjects = map[string][]string{
 	contract.RoleDoctor:     {"$SYS.REQ.SERVER.PING.VARZ", "$SYS.REQ.SERVER.PING.STATSZ"},
 }
 
+// noSpace is the space name with which package keydir finds the system credentials, the files of creds/.
+const noSpace = ""
+
 // SystemCreds returns the path of the system credential for a role. The files in creds/ may come from another contract with other profile
 // names. In that case any credential with the role's permissions is used.
 func SystemCreds(d *keydir.Dir, c *contract.Contract, role string) (string, error) {
-	path, err := d.Creds("", c.Roles[role])
+	path, err := d.Creds(noSpace, c.Roles[role])
 	if !errors.Is(err, keydir.ErrNotFound) || RoleSubjects[role] == nil {
 		return path, err
 	}
@@ -36,7 +39,7 @@ func SystemCreds(d *keydir.Dir, c *contract.Contract, role string) (string, erro
 	if other != nil {
 		return "", errors.Join(err, other)
 	}
-	return d.Creds("", name)
+	return d.Creds(noSpace, name)
 }
 
 // credsForRole returns the name of a system credential that has a role's permissions.
@@ -54,16 +57,16 @@ func SystemCredsFor(d *keydir.Dir, subjects []string) (string, error) {
 	if name == "" {
 		return "", err
 	}
-	return d.Creds("", name)
+	return d.Creds(noSpace, name)
 }
 
 func credsForSubjects(d *keydir.Dir, subjects []string) (string, error) {
-	names, err := d.ListCreds("")
+	names, err := d.ListCreds(noSpace)
 	if err != nil {
 		return "", err
 	}
 	for _, name := range names {
-		path, err := d.Creds("", name)
+		path, err := d.Creds(noSpace, name)
 		if err != nil {
 			return "", err
 		}
@@ -77,7 +80,8 @@ func credsForSubjects(d *keydir.Dir, subjects []string) (string, error) {
 		}
 		pub := cred.Claims.Pub
 		may, _ := subject.Read(subject.Texts{Allow: pub.Allow, Deny: pub.Deny}, subject.Texts{})
-		if !slices.ContainsFunc(subjects, func(to string) bool { return !may.CanPublish(to).Allowed }) {
+		denied := func(to string) bool { return !may.CanPublish(to).Allowed }
+		if !slices.ContainsFunc(subjects, denied) {
 			return name, nil
 		}
 	}
@@ -128,7 +132,7 @@ func MintSystem(e *Env, orders map[string]credential.Order) SystemMinter {
 // AddPlaneCreds mints the system credentials that a space's plane needs and the directory lacks. A directory has only the credentials of its first
 // contract, and a backup has none. A throwaway key signs the files first; the renewal then signs them for the servers.
 func AddPlaneCreds(s *Space) error {
-	present, err := s.Dir.ListCreds("")
+	present, err := s.Dir.ListCreds(noSpace)
 	if err != nil || !s.Info.Plane {
 		return err
 	}
@@ -146,6 +150,6 @@ func AddPlaneCreds(s *Space) error {
 	if err != nil {
 		return err
 	}
-	defer s.Writer().DropReadings()
-	return s.Servers.renewal().run(false)
+	defer s.Writer().DropReadings() // the renewal changes the servers' JWT of the system account
+	return s.Servers.renewal().run(onlyIfDue)
 }

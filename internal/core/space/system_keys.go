@@ -38,7 +38,7 @@ func (s *Space) EditSystem() (e *SystemEdit, err error) {
 		return &SystemEdit{space: s, next: jwt.NewAccountClaims("SYS"), Versions: []*jwt.AccountClaims{{}}}, nil
 	}
 	e = &SystemEdit{space: s, Versions: []*jwt.AccountClaims{s.Dir.SystemClaims()}}
-	if s.Dir.Guest() { // the external operator manages the servers' JWT
+	if s.Dir.Guest() { // the directory is under an external operator, who manages the servers' JWT
 		e.next = s.Dir.SystemClaims()
 		return e, nil
 	}
@@ -61,7 +61,10 @@ func (s *Space) EditSystem() (e *SystemEdit, err error) {
 // Check refuses to change a key of the system account if a server has a newer JWT with other keys or settings, which cannot be merged.
 func (e *SystemEdit) Check() error {
 	s := e.space
-	if len(e.Actions) > 0 && s.Dir != nil && s.Dir.SystemAhead(e.serverJWTs) {
+	if len(e.Actions) == 0 || s.Dir == nil {
+		return nil
+	}
+	if s.Dir.SystemAhead(e.serverJWTs) {
 		return exit.Refused(fmt.Errorf("a server holds a newer JWT of the system account %s than this directory", e.next.Subject),
 			"use the directory that changed it, or replace it with cotalctl rotate system")
 	}
@@ -115,6 +118,7 @@ func (s *Space) SystemKeys(rekeyed ...string) (*SystemEdit, error) {
 	if s.Dir != nil && s.Dir.Guest() {
 		return e, s.CheckNoSystemProfile()
 	}
+	// Remove all keys of the space first. planKey then adds back those that the contract still needs.
 	removedRoles := map[string]bool{}
 	for _, version := range e.Versions {
 		for role, scope := range keydir.ScopesByRole(version, prefix) {
@@ -146,6 +150,7 @@ func (e *SystemEdit) PlanPush(more jwt.RevocationList) error {
 		return nil
 	}
 	keydir.KeepRevocations(e.next, map[string]jwt.RevocationList{e.next.Subject: more})
+	// List the revocations that a server's JWT lacks. The directory's JWT counts too if it gets new revocations, or if a server has that JWT.
 	versions := e.Versions[1:]
 	if len(more) > 0 || slices.Contains(e.serverJWTs, s.Dir.System().JWT) {
 		versions = e.Versions
@@ -156,9 +161,10 @@ func (e *SystemEdit) PlanPush(more jwt.RevocationList) error {
 			diff = append(diff, "revocations: + "+user)
 		}
 	}
-	token, err := s.Dir.SystemWith(e.serverJWTs)
-	notPushed := slices.ContainsFunc(e.serverJWTs, func(serverJWT string) bool { return serverJWT != token })
-	if notPushed && len(diff)+len(e.Actions) == 0 && !s.Dir.SystemAhead(e.serverJWTs) {
+	merged, err := s.Dir.SystemWith(e.serverJWTs) // the JWT that has every version's revocations, or "" if it is yet to be signed
+	notPushed := slices.ContainsFunc(e.serverJWTs, func(serverJWT string) bool { return serverJWT != merged })
+	planIsEmpty := len(diff) == 0 && len(e.Actions) == 0
+	if notPushed && planIsEmpty && !s.Dir.SystemAhead(e.serverJWTs) { // never push over changes that cannot be merged
 		diff = []string{"broker: another JWT → the directory's"}
 	}
 	if len(diff) > 0 {
@@ -194,7 +200,9 @@ func (e *SystemEdit) planKey(p *contract.Profile, rekey bool) error {
 		if err != nil {
 			return err
 		}
-		k.Key, action, e.seeds = public, provision.Create, append(e.seeds, key)
+		k.Key = public
+		action = provision.Create
+		e.seeds = append(e.seeds, key)
 	}
 	scope := template.Scope(k.Key, role, "profile "+p.Name+" of "+s.Contract.Name, p)
 	e.next.SigningKeys.AddScopedSigner(scope)
@@ -220,7 +228,7 @@ func (s *Space) SignedBySystemKey(i keydir.Issued) bool {
 		return false
 	}
 	versions := []*jwt.AccountClaims{s.Dir.SystemClaims()}
-	if s.Servers.noWait {
+	if isRevocation := s.Servers.noWait; isRevocation {
 		if e, err := s.EditSystem(); err == nil { // the plan reports the error
 			versions = e.Versions
 		}

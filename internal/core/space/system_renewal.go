@@ -28,6 +28,7 @@ import (
 )
 
 // renewal renews the system credentials of a directory through its servers (docs/production.md#system-credentials). It needs no contract.
+// They are the files of creds/, and the rescue credential, which may push the system account even after those files have expired.
 type renewal struct {
 	env    *Env
 	req    Request          // names the directory and its servers
@@ -38,13 +39,19 @@ type renewal struct {
 	noWait bool             // for a revocation, which waits for no lock
 }
 
+// The arguments of [renewal.run].
+const (
+	onlyIfDue = false
+	forced    = true
+)
+
 // RenewSystem renews the system credentials if they are due. A failure is only a warning: the credentials may still be valid, and a command that
 // needs an expired credential reports its own error.
 func RenewSystem(env *Env, req Request) { renewal{env: env, req: req}.ifDue() }
 
 // AdmitSystemUser adds the key that has signed a system user to the system account, until that user expires.
 func AdmitSystemUser(env *Env, req Request, user *jwt.UserClaims) error {
-	return renewal{env: env, req: req, admits: user}.run(true)
+	return renewal{env: env, req: req, admits: user}.run(forced)
 }
 
 // RenewDoctor calls [RenewSystem]. It also replaces a doctor credential from an earlier release that lacks the permission for HEALTHZ, if the
@@ -60,16 +67,22 @@ func RenewDoctor(env *Env, req Request, ct *contract.Contract) {
 		return
 	}
 	claims := credential.ClaimsIn(path)
-	lacksHealth := claims != nil && len(claims.Pub.Allow) > 0 && !(whoami.Login{May: &claims.Permissions}).Allows(doctor.SubjectHealth)
-	if p := ct.Profiles[ct.Roles[contract.RoleDoctor]]; lacksHealth && p != nil && grantsHealth(ct, p) {
-		_ = renewal{env: env, req: req, doctor: strings.TrimSuffix(filepath.Base(path), ".creds")}.run(false)
+	restricted := claims != nil && len(claims.Pub.Allow) > 0
+	lacksHealth := restricted && !(whoami.Login{May: &claims.Permissions}).Allows(doctor.SubjectHealth)
+	if !lacksHealth {
+		return
+	}
+	if p := ct.Profiles[ct.Roles[contract.RoleDoctor]]; p != nil && grantsHealth(ct, p) {
+		_ = renewal{env: env, req: req, doctor: strings.TrimSuffix(filepath.Base(path), ".creds")}.run(onlyIfDue)
 	}
 }
 
 // grantsHealth reports whether the contract grants HEALTHZ to a profile.
 func grantsHealth(ct *contract.Contract, p *contract.Profile) bool {
-	t, _ := ct.Topology("")
-	scope, err := compile.NewScope(ct, t, p, compile.Samples(ct, p, compile.SampleText(ct.Grammars[compile.SpaceParam], 0), 0)[0].Input)
+	t, _ := ct.Topology("") // the default topology
+	anySpace := compile.SampleText(ct.Grammars[compile.SpaceParam], 0)
+	anyUser := compile.Samples(ct, p, anySpace, 0)[0]
+	scope, err := compile.NewScope(ct, t, p, anyUser.Input)
 	if err != nil {
 		return false
 	}
@@ -86,7 +99,7 @@ func KeepSystem(env *Env, req Request, broker *embedded.Server) (stop func()) {
 	ctx, cancel := context.WithCancel(env.Context)
 	own.Context = ctx
 	attempt := func() time.Duration {
-		err := renewal{env: &own, req: req, broker: broker}.run(false)
+		err := renewal{env: &own, req: req, broker: broker}.run(onlyIfDue)
 		if err == nil {
 			warned = ""
 			return renewalInterval
@@ -107,7 +120,7 @@ func KeepSystem(env *Env, req Request, broker *embedded.Server) (stop func()) {
 }
 
 func (r renewal) ifDue() {
-	if err := r.run(false); err != nil && !connect.Unreachable(connect.Cause(err)) { // the command reports a missing server itself
+	if err := r.run(onlyIfDue); err != nil && !connect.Unreachable(connect.Cause(err)) { // the command reports a missing server itself
 		r.env.warnUnrenewed(err)
 	}
 }
@@ -116,8 +129,8 @@ func (e *Env) warnUnrenewed(err error) {
 	fmt.Fprintf(e.Notes, "cotalctl: warning: the system credentials are not renewed: %s\n", err)
 }
 
-// run renews the credentials that are due. refused forces a renewal, because a server lacks a key of the system account and refuses its users.
-func (r renewal) run(refused bool) (err error) {
+// run renews the credentials that are due. force renews in any case; it is for a server that lacks a key of the system account.
+func (r renewal) run(force bool) (err error) {
 	d := r.locked
 	if d == nil {
 		if d, err = record.OpenIfMade(r.req.Dir); d == nil {
@@ -125,24 +138,32 @@ func (r renewal) run(refused bool) (err error) {
 		}
 	}
 	credsDue, rescueDue := r.due(d)
-	if r.req.PlanOnly || !credsDue && !refused && (!rescueDue || r.req.Detached) { // a push-only run cannot store the result
+	pushOnly := r.req.Detached // such a run cannot store a new rescue credential
+	needed := force || credsDue || rescueDue && !pushOnly
+	if r.req.PlanOnly || !needed {
 		return nil
 	}
 	if r.locked != nil {
-		err = r.underLock(d, refused)
+		err = r.underLock(d, force)
 	} else {
 		wait := r.req.Timeout
 		if r.noWait { // the lock's holder has renewed them
 			wait = 0
 		}
-		err = Edit(r.env, d.Path(), wait, func(d *keydir.Dir) error { return r.underLock(d, refused) })
+		err = Edit(r.env, d.Path(), wait, func(d *keydir.Dir) error { return r.underLock(d, force) })
 	}
-	if !refused && (!credsDue || r.noWait && errors.Is(err, keydir.ErrLocked)) {
-		return nil // some resolvers accept no pushes, and the rescue credential is not needed until creds/ is due
+	switch {
+	case force:
+		return err
+	case !credsDue: // some resolvers accept no pushes, and the rescue credential is not needed until creds/ is due
+		return nil
+	case r.noWait && errors.Is(err, keydir.ErrLocked):
+		return nil
 	}
 	return err
 }
 
+// due tells d what this renewal must add (r.doctor and r.admits), and then reports which credentials are due.
 func (r renewal) due(d *keydir.Dir) (credsDue, rescueDue bool) {
 	if r.doctor != "" {
 		keydir.Widen(d, r.doctor, doctor.SubjectHealth)
@@ -151,20 +172,23 @@ func (r renewal) due(d *keydir.Dir) (credsDue, rescueDue bool) {
 	return d.SystemDue(r.env.Now())
 }
 
-func (r renewal) underLock(d *keydir.Dir, refused bool) (err error) {
-	if credsDue, rescueDue := r.due(d); !credsDue && !rescueDue && !refused { // another process was faster
+// underLock does the renewal, with the directory locked.
+func (r renewal) underLock(d *keydir.Dir, force bool) (err error) {
+	credsDue, rescueDue := r.due(d)
+	if needed := force || credsDue || rescueDue; !needed { // another process was faster
 		return nil
 	}
-	if d.Guest() {
+	if d.Guest() { // under an external operator, the directory stores the signing key, so no server is needed
 		return d.RenewGuest(r.env.Now(), r.env.Rand)
 	}
 	to := NewDialer(r.env, record.Loaded{Dir: d}, r.req)
 	link := &accounts.Link{Rescue: true}
 	if r.broker != nil {
 		link.Local = r.broker
-	} else if link.Pusher, err = r.connect(to); err != nil {
-		return err
 	} else {
+		if link.Pusher, err = r.connect(to); err != nil {
+			return err
+		}
 		link.Listener = to.listener
 	}
 	defer link.Close()
@@ -173,7 +197,8 @@ func (r renewal) underLock(d *keydir.Dir, refused bool) (err error) {
 	return w.Renew(r.env.Context, r.env.Rand)
 }
 
-// connect tries each credential that may push the system account, and returns the first error if none is admitted.
+// connect tries each of the directory's credentials that may push the system account. If none is admitted, it tries the file of --creds,
+// or without that flag returns the first error.
 func (r renewal) connect(to *Dialer) (*nats.Conn, error) {
 	var first error
 	for _, file := range to.Dir.Rescuers() {
@@ -205,7 +230,7 @@ func (d *Dialer) renewal() renewal {
 }
 
 // SystemCreds connects with a file of creds/. A server that refuses the file may have lost its store or missed a renewal, so SystemCreds then pushes
-// the system account again.
+// the system account again. Under an external operator it cannot push, and tries the system user that the user has named.
 func (d *Dialer) SystemCreds(path string) (*nats.Conn, error) {
 	r := d.renewal()
 	if d.renews == nil {
@@ -213,13 +238,18 @@ func (d *Dialer) SystemCreds(path string) (*nats.Conn, error) {
 	}
 	nc, err := d.systemFile(path)
 	refused := errors.Is(connect.Cause(err), nats.ErrAuthorization)
+	externalOperator := d.Dir.Guest()
+	mayPush := !externalOperator && !r.req.PlanOnly && r.broker == nil
+	if refused && mayPush {
+		if pushErr := r.run(forced); pushErr == nil {
+			return d.systemFile(path)
+		}
+	}
 	switch {
-	case refused && d.Dir.Guest() && r.req.Creds != "":
+	case refused && externalOperator && r.req.Creds != "":
 		return d.systemFile(r.req.Creds)
-	case refused && d.Dir.Guest() && r.req.operator != nil: // with --plan, Join has not added a new key
-		return d.Dial(0, r.req.operator.Login...)
-	case refused && !d.Dir.Guest() && !r.req.PlanOnly && r.broker == nil && r.run(true) == nil:
-		return d.systemFile(path)
+	case refused && externalOperator && r.req.operator != nil: // with --plan, Join has not added a new key
+		return d.Dial(unknownSize, r.req.operator.Login...)
 	case refused && r.broker == nil:
 		return nil, ExplainRefusedLogin(d.Dir, d.url, err)
 	case errors.Is(err, connect.ErrExpired):

@@ -12,6 +12,7 @@ import (
 )
 
 // BeginUnrecordedPeriod records that the directory does not know which credentials were issued since a time, as after a restore.
+// Package keydir calls such a period a Gap. It stays open until every credential from that time has expired.
 func BeginUnrecordedPeriod(s *Space, since time.Time) error {
 	now := s.Env.Now()
 	var longest time.Duration // the longest lifetime of a credential
@@ -38,11 +39,16 @@ func editUnrecordedPeriod(s *Space, change func(*keydir.Gap)) error {
 // EndUnrecordedPeriod closes the period after all users of the space's accounts were revoked. It also removes a policy's keys from the system
 // account, where revoking "*" would revoke the directory's own credentials. secretsToo records that all secrets were revoked as well.
 func EndUnrecordedPeriod(s *Space, secretsToo bool) error {
+	// From now on, the directory again has a record of every valid credential.
 	if err := s.Update(func(accounts.Locked) error { return s.Dir.BeginIssued(s.Name) }); err != nil {
 		return err
 	}
-	if period, err := s.Dir.Gap(s.Name); err != nil || !period.Open(s.Env.Now()) && !secretsToo {
+	recorded, err := s.Dir.Gap(s.Name)
+	if err != nil {
 		return err
+	}
+	if !recorded.Open(s.Env.Now()) && !secretsToo {
+		return nil
 	}
 	e, err := s.EditSystem()
 	if err != nil {
@@ -56,13 +62,15 @@ func EndUnrecordedPeriod(s *Space, secretsToo bool) error {
 	}
 	if err := e.Check(); err != nil {
 		return err
-	} else if err := e.Apply(); err != nil {
+	}
+	if err := e.Apply(); err != nil {
 		return err
-	} else if len(e.Actions) > 0 {
+	}
+	if len(e.Actions) > 0 {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the policy's keys in the system account are removed: apply the policy, and mint their users again")
 	}
 	return editUnrecordedPeriod(s, func(period *keydir.Gap) {
-		*period = keydir.Gap{Ended: period.Ended}
+		*period = keydir.Gap{Ended: period.Ended} // keep only the time at which all secrets were last revoked
 		if secretsToo {
 			period.Ended = s.Env.Now().Unix()
 		}

@@ -18,7 +18,8 @@ func (s *Space) checkAccountsDeclared() error {
 	if err != nil || s.WithoutContract {
 		return err
 	}
-	declared := map[string]bool{"": true, keydir.CalloutAccount: true}
+	contractOptional := s.Request.Unread                               // as for a revocation
+	declared := map[string]bool{"": true, keydir.CalloutAccount: true} // the directory stores the contract's first account as ""
 	for _, name := range s.Topology.Accounts[1:] {
 		declared[name] = true
 	}
@@ -31,12 +32,12 @@ func (s *Space) checkAccountsDeclared() error {
 	switch {
 	case len(undeclared) > 0:
 		err = fmt.Errorf("space %s has the account %s, which contract %s lacks", s.Name, slices.Min(undeclared), s.Contract.Name)
-	case len(notCreated) > 0 && s.Request.Unread: // other commands report this themselves, and ask for provisioning
+	case len(notCreated) > 0 && contractOptional: // other commands report this themselves, and ask for provisioning
 		err = fmt.Errorf("contract %s has the account %s, which space %s lacks", s.Contract.Name, notCreated[0], s.Name)
 	default:
 		return nil
 	}
-	if s.Request.Unread {
+	if contractOptional {
 		return s.useWithoutContract(err)
 	}
 	return exit.Refused(err, "use the version of the contract that was provisioned")
@@ -78,18 +79,22 @@ func (s *Space) useWithoutContract(cause error) error {
 
 // ChosenAccounts returns the accounts that a command acts on: the named account, or all for "".
 func (s *Space) ChosenAccounts(account string) ([]string, error) {
-	declared := s.Topology.Accounts
-	if s.declared != nil {
+	declared := s.Topology.Accounts // the contract's accounts
+	if s.declared != nil {          // useWithoutContract has put the directory's accounts into s.Topology
 		declared = s.declared
 	}
 	unknown := func(name string) bool { return !slices.Contains(s.Topology.Accounts, name) }
+	// Without the contract, the first account is called "" and so seems unknown. Its name is trusted if all other accounts of the contract exist.
+	namesFirstAccount := func() bool {
+		othersExist := !slices.ContainsFunc(declared[1:], unknown)
+		return account == declared[0] && othersExist
+	}
 	switch {
 	case account == "":
 		return s.Topology.Accounts, nil
 	case account == contract.SystemAccount:
 		return nil, exit.Usage(fmt.Errorf("--account %q is not an account of a space", account), "its key is replaced with cotalctl rotate system")
-	case account == declared[0] && unknown(account) && !slices.ContainsFunc(declared[1:], unknown):
-		// The directory stores the first account as "". It has all other accounts of the contract by name, so this account must be the first.
+	case namesFirstAccount() && unknown(account):
 		return s.Topology.Accounts[:1], nil
 	case s.WithoutContract && unknown(account):
 		return nil, exit.Usage(fmt.Errorf("--account %q cannot be resolved until the contract loads", account), "leave it out")
