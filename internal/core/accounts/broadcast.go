@@ -50,7 +50,7 @@ func (l *Link) Count(ctx context.Context, wait time.Duration, now func() time.Ti
 	}
 	servers := census.Names(c.Members())
 	if !maps.Equal(servers, l.Servers) {
-		l.full = 0
+		l.full = 0 // count the full resolvers again
 	}
 	l.Census = c
 	l.Servers = servers

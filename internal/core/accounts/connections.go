@@ -26,11 +26,14 @@ type LiveUser struct {
 	Release       string          // the version of its server
 }
 
+// Values for the last argument of [Link.Connections].
+const withSubscriptions, withoutSubscriptions = true, false
+
 // LiveUsers returns an account's connected users, once for each connection.
 func (l *Link) LiveUsers(ctx context.Context, account string) ([]LiveUser, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.Doctor.Opts.Timeout)
 	defer cancel()
-	all, err := l.Connections(ctx, account, false)
+	all, err := l.Connections(ctx, account, withoutSubscriptions)
 	return usersOf(all), err
 }
 
@@ -42,8 +45,8 @@ func (l *Link) Subscribers(ctx context.Context, account string) ([]LiveUser, err
 	if l.Doctor == nil {
 		return nil, errors.New("there is no login with which to list the connections")
 	}
-	if l.Census != nil && slices.ContainsFunc(l.Census.Servers, l.Census.Far) {
-		all, err := l.Connections(ctx, account, false)
+	if l.Census != nil && slices.ContainsFunc(l.Census.Servers, l.Census.Far) { // a server answers over a leaf node connection
+		all, err := l.Connections(ctx, account, withoutSubscriptions)
 		size := 0
 		for _, c := range all {
 			size += c.Subscribed * bytesPerSubscription
@@ -52,7 +55,7 @@ func (l *Link) Subscribers(ctx context.Context, account string) ([]LiveUser, err
 			return nil, cmp.Or(err, jsapi.ErrManySubjects)
 		}
 	}
-	all, err := l.Connections(ctx, account, true)
+	all, err := l.Connections(ctx, account, withSubscriptions)
 	return usersOf(all), err
 }
 

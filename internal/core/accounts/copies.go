@@ -41,7 +41,7 @@ func (w *Writer) RefreshCopies(ctx context.Context, store string) (edited []stri
 			continue
 		}
 		base := a.JWT
-		if a.HasNews([]string{copied}) {
+		if a.HasNews([]string{copied}) { // another program has changed the copy
 			if len(w.Dir.Signed(a.Public, []string{copied})) == 0 {
 				return edited, fmt.Errorf("its copy of account %s is signed with a key that the directory does not know", a.Name)
 			}
@@ -50,6 +50,7 @@ func (w *Writer) RefreshCopies(ctx context.Context, store string) (edited []stri
 				edited = append(edited, a.Name)
 			}
 		}
+		// Add the revocations and key removals to base, and change nothing else.
 		next, err := w.Dir.DenyOnly(a, []string{base}, w.revocationSet.Users[a.Public], w.revocationSet.Signers[a.Public], w.Now())
 		if err == nil && next != copied {
 			err = files.Replace(path, []byte(next))

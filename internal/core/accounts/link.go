@@ -101,10 +101,11 @@ func (l *Link) silent(answered map[string]string) (names []string) {
 // maxQueuedPushes limits how many pushes by other programs can wait to be read.
 const maxQueuedPushes = 1 << 14
 
-// Listen subscribes to pushes by other programs, and reports whether this call began to listen. Servers have no compare-and-swap, so our push
+// Listen subscribes to pushes by other programs, and reports whether this call tried to connect. Servers have no compare-and-swap, so our push
 // may replace one that we have not read. Without a full resolver it does nothing: a subscriber would hide that no server takes pushes.
 func (l *Link) Listen(ctx context.Context) (began bool) {
-	if l.Listener == nil || l.noFull || l.listener != nil && l.listener.IsConnected() {
+	listening := l.listener != nil && l.listener.IsConnected()
+	if listening || l.Listener == nil || l.noFull {
 		return false
 	}
 	nc, err := l.Listener()

@@ -43,27 +43,29 @@ func (l *Link) Push(ctx context.Context, token string) error {
 	if err != nil {
 		return fmt.Errorf("account JWT: %w", err)
 	}
-	if err := l.send(ctx, claims.Subject, token); err != nil || l.Local != nil {
+	if err := l.send(ctx, claims.Subject, token); err != nil || l.Local != nil { // send has read a broker in this process back
 		return err
 	}
+	resolversOnly := l.Doctor == nil // this link cannot ask what each server enforces
 	end := time.Now().Add(l.Pusher.Opts.Timeout)
 	for pause := readBackoff(); ; {
 		v, err := l.Read(ctx, claims.Subject)
-		if errors.Is(err, ErrNoResolver) && l.Doctor == nil { // a cache applies a JWT before it acknowledges it
+		if errors.Is(err, ErrNoResolver) && resolversOnly { // a cache applies a JWT before it acknowledges it
 			return nil
 		}
-		if l.Doctor == nil && len(v.Stored) < len(l.Servers) { // only its acknowledgement shows that a server is there
+		if resolversOnly && len(v.Stored) < len(l.Servers) { // only its acknowledgement shows that a server is there
 			v.Silent = slices.DeleteFunc(sorted.Keys(l.Servers), func(id string) bool { _, answered := l.caches[id]; return answered })
 		}
 		if err != nil || v.Only(token) {
 			return err
 		}
-		for _, serverJWT := range v.All() {
-			if got, err := jwt.DecodeAccountClaims(serverJWT); err == nil && got.IssuedAt > claims.IssuedAt && len(v.All()) == 1 {
+		if all := v.All(); len(all) == 1 { // the servers agree on another JWT
+			if got, err := jwt.DecodeAccountClaims(all[0]); err == nil && got.IssuedAt > claims.IssuedAt {
 				return fmt.Errorf("a server has a newer JWT: its iat is %d, and that of the pushed JWT is %d", got.IssuedAt, claims.IssuedAt)
 			}
 		}
-		if time.Now().After(end) || l.Doctor == nil && len(v.Silent) > 0 {
+		unacknowledged := resolversOnly && len(v.Silent) > 0 // reading again would not change that
+		if time.Now().After(end) || unacknowledged {
 			return l.errNotPushed(v, token)
 		}
 		if err := pause.Sleep(ctx); err != nil {
@@ -104,16 +106,18 @@ func (l *Link) send(ctx context.Context, account, token string) error {
 	if limit := l.MaxPayload(); len(token) > limit { // a leaf node with a lower limit would close its connection
 		return fmt.Errorf("push account %s: its JWT has %d bytes, and a server takes only %d: %w", account, len(token), limit, nats.ErrMaxPayload)
 	}
-	if err := effect.Before(ctx); err != nil {
+	if err := effect.Before(ctx); err != nil { // saves a shared state before a server changes
 		return err
 	}
 	skipped, err := l.publish(ctx, account, token)
-	if err == nil && skipped > 0 && l.Doctor != nil {
+	canLoad := l.Doctor != nil
+	if err == nil && skipped > 0 && canLoad {
 		if err = l.load(ctx, account); err == nil {
 			skipped, err = l.publish(ctx, account, token)
 		}
 	}
-	if err == nil && len(l.Servers) > 0 && skipped >= len(l.Servers) {
+	skippedByAll := len(l.Servers) > 0 && skipped >= len(l.Servers)
+	if err == nil && skippedByAll {
 		err = ErrNotCached
 	}
 	if err != nil {
@@ -123,7 +127,7 @@ func (l *Link) send(ctx context.Context, account, token string) error {
 	return nil
 }
 
-// recordDate remembers the date of a pushed JWT for [Link.Close].
+// recordDate remembers the date of a pushed JWT for [Link.Close], unless all servers accept an older JWT after a newer one.
 func (l *Link) recordDate(token string) {
 	versions := []string{l.Pusher.ConnectedServerVersion()}
 	if l.Census != nil {
@@ -158,7 +162,7 @@ func (l *Link) publish(ctx context.Context, account, token string) (skipped int,
 		return l.allAnswered(answers), err
 	}
 	subjects := []string{claimsUpdate}
-	if l.Rescue {
+	if l.Rescue { // the credential may be allowed only one of these subjects
 		subjects = []string{fmt.Sprintf(oneUpdate, account), claimsUpdate}
 	}
 	for _, subject := range subjects {

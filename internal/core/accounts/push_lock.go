@@ -62,7 +62,8 @@ func (p *pushLock) acquire(ctx context.Context, patience time.Duration) *otherRu
 	}
 	if p.unlock == nil {
 		var err error
-		if p.unlock, err = keydir.AwaitPushes(ctx, p.Dir, patience); errors.Is(err, keydir.ErrLocked) { // other errors: rely on the subscriptions
+		p.unlock, err = keydir.AwaitPushes(ctx, p.Dir, patience)
+		if errors.Is(err, keydir.ErrLocked) { // other errors: rely on the subscriptions
 			return &otherRun{from: "this machine"}
 		}
 	}
@@ -74,7 +75,7 @@ func (p *pushLock) acquire(ctx context.Context, patience time.Duration) *otherRu
 		if oldest == nil && p.subs != nil {
 			return nil
 		}
-		if oldest == nil {
+		if oldest == nil { // this run had stepped back, so it claims the lock and checks again
 			p.subscribe(ctx)
 			continue
 		}
@@ -82,12 +83,15 @@ func (p *pushLock) acquire(ctx context.Context, patience time.Duration) *otherRu
 			seen[oldest.ticket] = true
 			end = time.Now().Add(patience)
 		}
-		if oldest.ticket < p.ticket {
+		if oldest.ticket < p.ticket { // step back for an older run
 			p.unsubscribe(ctx)
 		} else {
 			p.subscribe(ctx)
 		}
-		if time.Now().After(end) || pause.Sleep(ctx) != nil {
+		if time.Now().After(end) {
+			return oldest
+		}
+		if err := pause.Sleep(ctx); err != nil {
 			return oldest
 		}
 	}
@@ -165,14 +169,17 @@ func (p *pushLock) oldestOtherRun(ctx context.Context) (oldest *otherRun) {
 			options := map[string]any{"acc": p.Dir.SystemAccount(), "subscriptions": true}
 			listed, partial = l.audience(l.wait()).Connections(ctx, census.AllConnections, options)
 		}
-		if len(listed) > 0 && partial != nil {
+		if len(listed) > 0 && partial != nil { // only some servers have answered
 			l.patience = 2 * l.wait()
 			oldest = cmp.Or(oldest, &otherRun{ticket: "~", unseen: partial}) // "~" sorts after every ticket
 		}
 		for _, c := range listed {
 			for _, subject := range c.Subjects {
 				_, ticket, isLock := strings.Cut(subject, lockInfix)
-				if isLock && ticket != p.ticket && (oldest == nil || ticket < oldest.ticket) {
+				if !isLock || ticket == p.ticket {
+					continue
+				}
+				if oldest == nil || ticket < oldest.ticket {
 					oldest = &otherRun{ticket: ticket, from: c.IP}
 				}
 			}

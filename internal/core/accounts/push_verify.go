@@ -81,7 +81,9 @@ func (w *Writer) pushAndVerify(ctx context.Context, withSpace bool) (PushResult,
 	return c.PushResult, nil
 }
 
+// run pushes under the push lock, and starts over whenever it had to release the lock early.
 func (c *pushRun) run() error {
+	// Skip the lock if the servers lack nothing. A revocation (NoWait) always takes it, because another run's push could still undo the revocation.
 	if !c.NoWait {
 		if pending, err := c.compare(); err != nil || len(pending) == 0 {
 			return err
@@ -106,10 +108,10 @@ func (c *pushRun) pushUnderLock(lock *pushLock) error {
 		}
 	}
 	for end := time.Now().Add(c.Timeout); ; {
-		if other != nil {
+		if other != nil { // wait for the other run, for a short time even after the end
 			other = lock.acquire(c.ctx, max(time.Until(end), c.Timeout/4))
 		}
-		if other != nil {
+		if other != nil { // it still has the lock
 			c.Lost = other.refusal()
 			if !c.NoWait { // the command's next steps need the accounts; only a revocation continues with the other brokers
 				return cmp.Or(c.ctx.Err(), c.Lost)
@@ -140,19 +142,25 @@ func (c *pushRun) pushOnce(lock *pushLock) error {
 	return c.push(lock, pending)
 }
 
-// pushMissing pushes until the servers lack nothing. If it finds another run that claims the push lock, it stops and returns that run.
+// pushMissing pushes until the servers lack nothing, and gives up c.Timeout after its first push. If it finds another run that claims the push
+// lock, it stops and returns that run.
 func (c *pushRun) pushMissing(lock *pushLock) (*otherRun, error) {
-	var end time.Time
+	var end time.Time // zero until the first push
 	for pause := readBackoff(); ; {
 		pending, err := c.compareAgain()
 		if err != nil || len(pending) == 0 {
 			return nil, err
 		}
 		p := pending[0]
-		repeated := slices.Contains(c.seen[p.account.Public], p.token) // otherwise another command has changed the account meanwhile
-		if !end.IsZero() && (time.Now().After(end) || repeated && pause.Sleep(c.ctx) != nil) {
-			l := p.links[0]
-			return nil, cmp.Or(c.ctx.Err(), explained(p.account, l.errNotPushed(c.known[l][p.account.Public], p.token)))
+		isRetry := !end.IsZero()
+		if isRetry && time.Now().After(end) {
+			return nil, c.errGaveUp(p)
+		}
+		sameJWT := slices.Contains(c.seen[p.account.Public], p.token) // otherwise another command has changed the account meanwhile
+		if isRetry && sameJWT {
+			if err := pause.Sleep(c.ctx); err != nil {
+				return nil, c.errGaveUp(p)
+			}
 		}
 		if err := c.push(lock, pending); err != nil {
 			return nil, err
@@ -164,6 +172,12 @@ func (c *pushRun) pushMissing(lock *pushLock) (*otherRun, error) {
 			end = time.Now().Add(c.Timeout)
 		}
 	}
+}
+
+// errGaveUp says that the run was cancelled, or else which servers still lack the JWT.
+func (c *pushRun) errGaveUp(p pendingPush) error {
+	l := p.links[0]
+	return cmp.Or(c.ctx.Err(), explained(p.account, l.errNotPushed(c.known[l][p.account.Public], p.token)))
 }
 
 // push stores each account's error in c.failed. The only error that it returns is errLockReleased.
@@ -204,7 +218,7 @@ func (c *pushRun) accounts() (all []*keydir.Account, err error) {
 	if err := cmp.Or(err, c.Dir.ReloadSystem()); err != nil {
 		return nil, err
 	}
-	if c.Dir.Guest() && !c.RevokesInSystem() { // the external operator pushes its own system account
+	if c.Dir.Guest() && !c.RevokesInSystem() { // under an external operator, that operator pushes the system account
 		return all, nil
 	}
 	return append(all, c.Dir.System()), nil
@@ -227,16 +241,18 @@ func (c *pushRun) compare() (pending []pendingPush, err error) {
 	}
 	c.addOtherPushes()
 	if c.withSpace && !c.PushOnly {
-		if err := c.ignoreLocked(c.ApplyWaiting(c.ctx)); err != nil {
+		err := c.ApplyWaiting(c.ctx) // revocations that other commands have deferred
+		if err := c.pushOnlyIfLocked(err); err != nil {
 			return nil, err
 		}
 	}
-	if all, err = c.accounts(); err != nil {
+	if all, err = c.accounts(); err != nil { // again, because they may have changed while the servers were read
 		return nil, err
 	}
 	c.isMigrating = c.migrating()
 	for _, a := range all {
-		if !asked[a.Public] || c.failed[a.Public] != nil { // another command has just created the account, and will push it
+		isNew := !asked[a.Public] // another command has just created the account, and will push it
+		if isNew || c.failed[a.Public] != nil {
 			continue
 		}
 		p := pendingPush{account: a}
@@ -267,8 +283,9 @@ func (c *pushRun) addOtherPushes() {
 	}
 }
 
-// ignoreLocked lets a revocation continue without writing to the directory, if another command has locked the accounts.
-func (c *pushRun) ignoreLocked(err error) error {
+// pushOnlyIfLocked lets a revocation continue without writing to the directory, if another command has locked the accounts. It returns any
+// other error unchanged.
+func (c *pushRun) pushOnlyIfLocked(err error) error {
 	if c.NoWait && errors.Is(err, keydir.ErrLocked) {
 		c.PushOnly = true
 		return nil
@@ -276,39 +293,46 @@ func (c *pushRun) ignoreLocked(err error) error {
 	return err
 }
 
-// wantedJWT stores changes by other programs, and returns the JWT that the servers should have, or "" if the account must not be pushed.
+// wantedJWT returns the JWT that the servers should have. Normally that is the directory's JWT, after it has stored the changes of other programs.
+// If that JWT must not be pushed, it is the servers' newest JWT with only revocations and key removals added, or "" if no server has the account.
 func (c *pushRun) wantedJWT(a *keydir.Account) (string, error) {
 	merge := c.mergeAccount
 	if a.Public == c.Dir.SystemAccount() {
 		merge = c.mergeSystem
 	}
-	if token, err := merge(a); token != "" || c.ignoreLocked(err) != nil {
+	token, err := merge(a)
+	if token != "" {
 		return token, err
 	}
+	if err := c.pushOnlyIfLocked(err); err != nil {
+		return "", err
+	}
 	seen := c.seen[a.Public]
-	if blocked := slice.Filter(seen, keydir.BlocksConnections); len(blocked) > 0 && c.isMigrating {
+	if blocked := slice.Filter(seen, keydir.BlocksConnections); len(blocked) > 0 && c.isMigrating { // the account must stay blocked
 		seen = blocked
 	}
 	return c.Dir.DenyOnly(a, seen, c.revocationSet.Users[a.Public], c.revocationSet.Signers[a.Public], c.Now())
 }
 
-// mergeAccount merges the servers' changes into the directory's JWT and returns the result, or "" if that JWT must not be pushed.
+// mergeAccount merges the servers' changes into the directory's JWT and returns the result. It returns "" if that JWT must not be
+// pushed: another copy of the directory has changed the account, this run may not write, or the space is being moved or restored.
 func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 	seen := c.seen[a.Public]
-	if superseded := c.Dir.CheckCurrent(a, seen); superseded != nil || c.PushOnly || c.isMigrating {
+	superseded := c.Dir.CheckCurrent(a, seen)
+	if superseded != nil || c.PushOnly || c.isMigrating {
 		c.Superseded = cmp.Or(c.Superseded, superseded)
 		return "", nil
 	}
-	if !a.HasNews(seen) && !c.Deleted(a) {
+	if !a.HasNews(seen) && !c.Deleted(a) { // no other program has changed or deleted the account
 		return a.JWT, nil
 	}
 	err = c.Update(c.ctx, func(r Locked) error {
-		merged, _, err := r.Ensure(RevocationSpec(a, keydir.RevocationSet{}, seen, c.Now()))
+		merged, _, err := r.Ensure(RevocationSpec(a, keydir.RevocationSet{}, seen, c.Now())) // an empty set, so it only merges
 		if err != nil {
 			return err
 		}
 		token = merged.JWT
-		if c.Deleted(merged) {
+		if c.Deleted(merged) { // only a different JWT brings the account back
 			if token, err = c.Dir.Redate(merged, c.Now()); err != nil {
 				return err
 			}
@@ -322,14 +346,15 @@ func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 // mergeSystem is like mergeAccount, but for the system account.
 func (c *pushRun) mergeSystem(a *keydir.Account) (token string, err error) {
 	seen := c.seen[a.Public]
-	if !slices.ContainsFunc(seen, func(serverJWT string) bool { return serverJWT != a.JWT }) && !c.PushOnly {
+	serversDiffer := slices.ContainsFunc(seen, func(serverJWT string) bool { return serverJWT != a.JWT })
+	if !serversDiffer && !c.PushOnly {
 		return a.JWT, nil
 	}
 	c.SystemAhead = c.Dir.SystemAhead(seen)
 	if c.SystemAhead || c.PushOnly {
 		return "", nil
 	}
-	if token, err = c.Dir.SystemWith(seen); err != nil || token == a.JWT {
+	if token, err = c.Dir.SystemWith(seen); err != nil || token == a.JWT { // the directory's JWT has all of the servers' changes
 		return token, err
 	}
 	err = c.Update(c.ctx, func(r Locked) error {

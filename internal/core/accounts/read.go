@@ -45,17 +45,19 @@ func (l *Link) Read(ctx context.Context, account string) (v Versions, err error)
 	}
 	defer func() { l.recordSigners(account, v.All()) }()
 	v.Stored, err = l.lookUp(ctx, account)
-	if l.Doctor == nil || err != nil && !l.noFull {
+	failed := err != nil && !l.noFull // without a full resolver, no answer to a lookup is expected
+	if failed || l.Doctor == nil {
 		return v, err
 	}
 	// A cache may have an old JWT of an account that its server has not loaded. No server can load an account that the full resolvers lack.
-	loads := l.noFull || len(v.Stored) < len(l.Servers) && slices.Max(v.Stored) != ""
-	v.Enforced, err = l.enforcedJWTs(ctx, account, loads)
+	someCaches := len(v.Stored) < len(l.Servers)
+	loadFirst := l.noFull || someCaches && slices.Max(v.Stored) != "" // Max is "" if no resolver has the account
+	v.Enforced, err = l.enforcedJWTs(ctx, account, loadFirst)
 	if _, denied := errors.AsType[*provision.DeniedError](err); denied && !l.noFull { // a contract may not allow its doctor this request
 		return Versions{Stored: v.Stored}, nil
 	}
 	v.Silent = l.silent(v.Enforced)
-	if !loads {
+	if !loadFirst {
 		maps.DeleteFunc(v.Enforced, func(_, token string) bool { return token == "" })
 	}
 	return v, err
@@ -80,8 +82,8 @@ func (l *Link) lookUp(ctx context.Context, account string) (serverJWTs []string,
 }
 
 // enforcedJWTs returns the JWT that each server enforces, by server id: "" if the server has not loaded the account.
-func (l *Link) enforcedJWTs(ctx context.Context, account string, loads bool) (map[string]string, error) {
-	if loads {
+func (l *Link) enforcedJWTs(ctx context.Context, account string, loadFirst bool) (map[string]string, error) {
+	if loadFirst {
 		if err := l.load(ctx, account); err != nil {
 			return nil, err
 		}
@@ -89,7 +91,7 @@ func (l *Link) enforcedJWTs(ctx context.Context, account string, loads bool) (ma
 	answers, err := l.ask(ctx, pingAccount, map[string]any{"account": account}, l.wait())
 	serverJWTs := map[string]string{}
 	for id, answer := range answers {
-		if !answer.Spared {
+		if !answer.Spared { // Spared: the server was not asked, see storedByAll
 			serverJWTs[id] = answer.AccountJWT()
 		} else if token, agreed := l.storedByAll(ctx, account); agreed {
 			serverJWTs[id] = token
@@ -102,7 +104,8 @@ func (l *Link) enforcedJWTs(ctx context.Context, account string, loads bool) (ma
 // replaces an answer to ACCOUNTZ that would be too large for a leaf node connection.
 func (l *Link) storedByAll(ctx context.Context, account string) (token string, agreed bool) {
 	stored, err := l.lookUp(ctx, account)
-	if err != nil || len(stored) < len(l.Servers) || len(sorted.Set(stored)) != 1 {
+	allAnswered := err == nil && len(stored) >= len(l.Servers)
+	if !allAnswered || len(sorted.Set(stored)) != 1 {
 		return "", false
 	}
 	return stored[0], true
@@ -137,7 +140,8 @@ func (l *Link) allAnswered(answered map[string]string) bool {
 // Enforced returns the JWT that each server applies to the account's next client, by server id: "" if it does not know the account.
 func (l *Link) Enforced(ctx context.Context, account string) (map[string]string, error) {
 	l.patience = l.Doctor.Opts.Timeout
-	serverJWTs, err := l.enforcedJWTs(ctx, account, true)
+	const loadFirst = true
+	serverJWTs, err := l.enforcedJWTs(ctx, account, loadFirst)
 	l.recordSigners(account, sorted.Values(serverJWTs))
 	return serverJWTs, err
 }

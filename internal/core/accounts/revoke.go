@@ -12,8 +12,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Revoke stores the revocation set that build returns, and keeps it so that [Writer.PushAndVerify] pushes it even where it was not stored. Deny calls
-// build after it has tried to lock the accounts, because another command may renew a credential until then.
+// Revoke stores the revocation set that build returns, and keeps it so that [Writer.PushAndVerify] pushes it even where it was not stored.
+// It calls build after it has tried to lock the accounts, because another command may renew a credential until then. Without the lock, it defers
+// the set for the next command that gets the lock.
 // The set is not stored for an account that another copy of the directory has changed: a later date would hide how old this copy is.
 func (w *Writer) Revoke(ctx context.Context, build func() (keydir.RevocationSet, error)) (err error) {
 	if !w.PushOnly {
@@ -48,7 +49,7 @@ func RevocationSpec(a *keydir.Account, set keydir.RevocationSet, serverJWTs []st
 // revokeDeferred applies a revocation set that has waited for the lock. Its users may have been renewed since, so they are revoked up to now.
 // "*" keeps its date, because credentials minted later must work. Listed users that were renewed later are revoked by key.
 func (r Locked) revokeDeferred(set keydir.RevocationSet) error {
-	if set.Exact {
+	if set.Exact { // later credentials of its users must stay valid
 		return r.revoke(set)
 	}
 	listedUsers, err := r.w.Dir.Roster(r.w.Space)
@@ -71,6 +72,7 @@ func (r Locked) revokeDeferred(set keydir.RevocationSet) error {
 	return r.revoke(set)
 }
 
+// revoke stores a revocation set in the records, the accounts and server.conf. It skips an account that another copy of the directory has changed.
 func (r Locked) revoke(set keydir.RevocationSet) error {
 	w := r.w
 	all, err := w.InOrder()
@@ -117,10 +119,10 @@ func (r Locked) stopRenewals(set keydir.RevocationSet) error {
 		revoked := set.Users[m.Newest().Account]
 		if revoked[jwt.All] > 0 || revoked[m.Newest().User] > 0 {
 			m.Revoked = true
-			m.Removed = false
+			m.Removed = false // it is now revoked by hand, and not only by a restore
 		}
 	}
-	for _, i := range listedUsers.Ended { // a killed apply may have been about to replace this credential
+	for _, i := range listedUsers.Ended { // a former credential, which a killed apply may have been about to replace
 		if listedUsers.Users[i.Name] == nil && slices.Contains(set.Keys, i.User) {
 			listedUsers.Users[i.Name] = &keydir.Member{Issued: []keydir.Issued{i}, Revoked: true}
 		}

@@ -32,7 +32,9 @@ func (l *Link) CheckTrusts(account, key string) error {
 		return fmt.Errorf("server %s does not trust the key %s, so %w", names, key, ErrUntrusted)
 	}
 	allShown := len(shown) > 0 && len(shown) == len(members)
-	if signers := l.signers[account]; !allShown && len(signers) > 0 && !slices.Contains(signers, key) {
+	signers := l.signers[account]
+	signedByOthers := len(signers) > 0 && !slices.Contains(signers, key)
+	if signedByOthers && !allShown {
 		return fmt.Errorf("the servers have the account under another key than %s, and do not show whom they trust; if not that key, %w",
 			key, ErrUntrusted)
 	}
@@ -41,7 +43,7 @@ func (l *Link) CheckTrusts(account, key string) error {
 
 // Distrusts reports whether a server is known not to trust the key that has signed a JWT.
 func (l *Link) Distrusts(token string) bool {
-	return token != "" && l.CheckTrusts("", issuerOf(token)) != nil
+	return token != "" && l.CheckTrusts("", issuerOf(token)) != nil // no account, so only the reported keys count
 }
 
 func (l *Link) recordSigners(account string, tokens []string) {

@@ -14,6 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
+// This file signs and pushes JWTs that the directory does not store, or stores only after the push.
+
 // Renew replaces the system credentials that are due. The servers get the new key before the directory does, so that a failed push leaves the
 // directory unchanged. The caller holds the lock of [keydir.Dir.Lock].
 func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
@@ -29,6 +31,7 @@ func (w *Writer) pushRenewal(ctx context.Context, rand io.Reader) error {
 	defer lock.release(ctx)
 	lock.acquire(ctx, w.Wait)
 	lock.subscribe(ctx) // continue even if a frozen run has the lock, or the credentials would expire
+	// Listen before reading the servers again, so that no push of another program is missed.
 	w.Links[0].Listen(ctx)
 	w.DropReadings()
 	serverJWTs, err := w.ServerJWTs(ctx, w.Dir.SystemAccount())

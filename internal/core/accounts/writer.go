@@ -31,7 +31,7 @@ type Writer struct {
 	Timeout time.Duration     // how long the servers may take to enforce a push
 	Pushed  func(name string) // called for each account that the servers accepted; may be nil
 
-	// NoWait is set for a revocation. If the run cannot write to the directory, it changes only the servers' JWTs.
+	// NoWait marks a revocation, which another command must not hold up. If it cannot write to the directory, it changes only the servers' JWTs.
 	NoWait bool
 	// PushOnly forbids changing the directory's accounts, because another run may be changing them elsewhere.
 	PushOnly bool
@@ -76,7 +76,7 @@ func (w *Writer) ApplyWaiting(ctx context.Context) error {
 // migrating reports whether the space is being moved or restored. The servers' JWTs then block all connections; the directory's do not.
 func (w *Writer) migrating() bool {
 	info, _ := w.Dir.Space(w.Space) // a space that is being made has no record yet
-	return info.Away != ""
+	return info.Away != ""          // the reason why the space is not served here
 }
 
 // Ensure creates an account, or updates it to match a spec. See [keydir.Dir.EnsureAccount].
@@ -138,7 +138,8 @@ func (r Locked) writeServerConfig() error {
 		return nil
 	}
 	_, _, err := d.WriteServerConfig(d.ConfigOptions())
-	if err != nil && r.w.NoWait { // server.conf needs all spaces, but a damaged space must not stop a revocation
+	isRevocation := r.w.NoWait
+	if err != nil && isRevocation { // server.conf needs all spaces, but a damaged space must not stop a revocation
 		r.w.configErr = exit.WithHint(fmt.Errorf("the revocation is recorded, but server.conf lacks it: %w", err), "repair that, and run it again")
 		return nil
 	}
@@ -172,7 +173,8 @@ func (w *Writer) Unknown(ctx context.Context, account string) (bool, error) {
 func (w *Writer) Deleted(a *keydir.Account) bool {
 	for _, byAccount := range w.known {
 		v := byAccount[a.Public]
-		if len(v.Stored) > 0 && slices.Max(v.Stored) == "" && slices.Contains(sorted.Values(v.Enforced), a.JWT) {
+		storedByNone := len(v.Stored) > 0 && slices.Max(v.Stored) == "" // every resolver has answered with ""
+		if storedByNone && slices.Contains(sorted.Values(v.Enforced), a.JWT) {
 			return true
 		}
 	}
@@ -207,6 +209,7 @@ func (w *Writer) read(ctx context.Context, l *Link, account string) (Versions, e
 
 var errForeign = errors.New("it has accounts that this operator has not signed")
 
+// dropLink returns err for the first broker. It records any other broker as lost, and returns nil.
 func (w *Writer) dropLink(l *Link, err error) error {
 	if l == w.Links[0] {
 		return err
@@ -235,7 +238,10 @@ func (w *Writer) InOrder() ([]*keydir.Account, error) {
 			return nil, err
 		}
 	}
-	rank := func(a *keydir.Account) int { return len(a.Claims.Imports) + len(a.Claims.Authorization.AuthUsers)<<20 }
-	slices.SortStableFunc(out, func(a, b *keydir.Account) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortStableFunc(out, func(a, b *keydir.Account) int {
+		calloutLast := cmp.Compare(len(a.Claims.Authorization.AuthUsers), len(b.Claims.Authorization.AuthUsers))
+		importersLater := cmp.Compare(len(a.Claims.Imports), len(b.Claims.Imports))
+		return cmp.Or(calloutLast, importersLater)
+	})
 	return out, nil
 }

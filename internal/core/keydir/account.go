@@ -72,7 +72,7 @@ type Account struct {
 
 	state   mergeState
 	callout Callout
-	covered jwt.RevocationList // see [coveredRel]
+	covered jwt.RevocationList // revocations that have left the JWT because "*" covers them; see [coveredRel]
 }
 
 // AccountID returns the id under which this package stores an account: "" for the first in the list, otherwise its name.
@@ -185,7 +185,8 @@ func (d *Dir) SigningKey(space, account string) (nkeys.KeyPair, *Account, error)
 
 // SignerOf returns one of an account's signing keys, scoped or not. The caller wipes the key.
 func (d *Dir) SignerOf(a *Account, public string) (key nkeys.KeyPair, err error) {
-	if err = ErrNotFound; a.Claims.SigningKeys.Contains(public) {
+	err = ErrNotFound
+	if a.Claims.SigningKeys.Contains(public) {
 		key, err = d.key(public)
 	}
 	if err != nil {

@@ -36,7 +36,8 @@ type accountDraft struct {
 	expired []string           // the users whose revocations are no longer needed
 }
 
-// draft merges the spec into the newest JWT of an account.
+// draft merges the spec into the newest JWT of an account, which is old.JWT or one of the servers' JWTs (s.Held). It fails on a conflict, and
+// if another copy of the directory has changed the account, unless s.Adopt is set.
 func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	superseded := d.CheckCurrent(old, s.Held)
 	if superseded != nil && !s.Adopt {
@@ -46,13 +47,17 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	if err != nil {
 		return nil, err
 	}
-	base := append([]*Account{old}, unmerged...)[len(unmerged)] // the newest
+	base := old
+	if len(unmerged) > 0 {
+		base = unmerged[len(unmerged)-1] // the newest
+	}
 	m, err := s.threeWay(old, unmerged, base)
 	if err != nil {
 		return nil, err
 	}
 	out := m.merge()
-	revise := s.Revise || superseded != nil || len(out.diff) > 0 && m.changesOwn()
+	ownChange := len(out.diff) > 0 && m.changesOwn()
+	revise := s.Revise || superseded != nil || ownChange // whether to raise the revision
 	next := &accountDraft{state: old.nextState(unmerged)}
 	if revise || len(out.diff) > 0 { // drop needless revocations only along with another change
 		if next.expired, err = d.expiredUsers(s.Space, s.Now, revise); err != nil {
@@ -63,7 +68,9 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 		}
 		next.covered = out.dropCovered(m.enforced, len(base.JWT), s.Now)
 	}
-	out.conflicts = slices.DeleteFunc(out.conflicts, func(c Conflict) bool { return s.Reclaim && strings.HasPrefix(c.Path, signingKeys+".") })
+	if s.Reclaim { // overwrite other writers' changes to the scopes of signing keys
+		out.conflicts = slices.DeleteFunc(out.conflicts, func(c Conflict) bool { return strings.HasPrefix(c.Path, signingKeys+".") })
+	}
 	if len(out.conflicts) > 0 {
 		return nil, &ConflictError{Account: old.Name, Conflicts: out.conflicts}
 	}
@@ -72,11 +79,14 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	revision := revisionOf(old.JWT)
 	if revise {
 		had := append(slices.Clone(old.state.Revisions), revision)
-		next.state.Revisions, revision = had[max(0, len(had)-maxSeen):], s.nextRevision(old, out.diff)
+		next.state.Revisions = had[max(0, len(had)-maxSeen):]
+		revision = s.nextRevision(old, out.diff)
 	}
-	// An older base must be signed again with a later date.
-	if len(out.diff) == 0 && base.Claims.IssuedAt >= old.Claims.IssuedAt && revisionOf(base.JWT) == revision {
-		if next.Change, next.Adopt = None, base != old; next.Adopt {
+	baseMatches := len(out.diff) == 0 && revisionOf(base.JWT) == revision
+	if baseMatches && base.Claims.IssuedAt >= old.Claims.IssuedAt { // an older base must be signed again with a later date
+		next.Change = None
+		if base != old { // store the servers' JWT as it is
+			next.Adopt = true
 			next.text = base.JWT
 		}
 		return next, nil
@@ -118,7 +128,7 @@ func (s AccountSpec) threeWay(old *Account, unmerged []*Account, base *Account) 
 	m.last = last.explicit(defaults, others)
 	m.next = next.explicit(defaults, nil)
 	m.onServers, m.defaults, m.enforced = onServers, defaults, enforced
-	if s.Keep {
+	if s.Keep { // take only signing keys, revocations and import tokens from the spec
 		kept := m.next.overlay(m.last, signingKeys, revocations)
 		for p, value := range m.next {
 			if p.claim == imports && kept[p] != nil { // a new key may have signed the import's token

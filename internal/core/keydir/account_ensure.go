@@ -30,9 +30,10 @@ func (d *Dir) EnsureAccount(s AccountSpec) (*Account, Change, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	if next.text == "" {
+	if next.text == "" { // the JWT stays as it is
 		return old, None, errors.Join(d.recordUntrusted(s, old), d.removeLocked(pendingRel(s)))
 	}
+	// Write the records before the JWT, which is the commit point.
 	if err := d.writeCovered(old, next.covered, next.expired); err != nil {
 		return nil, "", err
 	}
@@ -99,7 +100,7 @@ func (s AccountSpec) firstDraft(keys accountKeys, operator string) (*accountDraf
 // writeAccount signs a draft and writes the account's file.
 func (d *Dir) writeAccount(s AccountSpec, next *accountDraft) (err error) {
 	token := next.text
-	if !next.Adopt {
+	if !next.Adopt { // an adopted JWT comes from the servers, and is signed already
 		NotPushedFlag.Set(d, s.Space, true)
 		if token, err = d.sealAsOperator(token); err != nil {
 			return err
@@ -124,13 +125,14 @@ func (d *Dir) PlanAccount(s AccountSpec) (AccountPlan, error) {
 	if err != nil {
 		return AccountPlan{}, err
 	}
-	if next.text == "" || next.Adopt || s.Keep { // revocations and new keys may use the room that CheckSize reserves
+	signsNothing := next.text == "" || next.Adopt
+	if signsNothing || s.Keep { // Keep adds only revocations and keys, which may use the room that CheckSize reserves
 		return next.AccountPlan, nil
 	}
 	var claims struct {
 		Nats struct{ Revocations map[string]any }
 	}
-	if err := Payload(next.text+".", &claims); err != nil {
+	if err := Payload(next.text+".", &claims); err != nil { // the draft has no signature yet
 		return AccountPlan{}, err
 	}
 	return next.AccountPlan, d.CheckSigner(old.Name, len(next.text), len(claims.Nats.Revocations))
@@ -150,7 +152,7 @@ type accountKey struct {
 	kind, purpose string
 }
 
-// missing returns the keys that must still be generated or taken from the agent.
+// missing returns the keys that must still be generated or taken from the ssh-agent.
 func (k *accountKeys) missing(s AccountSpec) []accountKey {
 	name := accountName(s.Space, s.Account)
 	both := []accountKey{{&k.Identity, ForAccounts, "the key of the new account " + name}, {&k.Signing, ForSigning, SigningPurpose(name)}}

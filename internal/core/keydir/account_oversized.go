@@ -21,7 +21,8 @@ func (d *Dir) shrink(token string) (string, error) {
 	dot := strings.LastIndexByte(token, '.')
 	signature, _ := base64.RawURLEncoding.DecodeString(token[dot+1:]) // a damaged signature fails the check below
 	issuer, err := nkeys.FromPublicKey(c.Issuer)
-	if err != nil || !d.operator.DidSign(c) || issuer.Verify([]byte(token[:dot]), signature) != nil {
+	signedByOperator := err == nil && d.operator.DidSign(c) && issuer.Verify([]byte(token[:dot]), signature) == nil
+	if !signedByOperator {
 		return "", errors.New("the JWT is too large, and the operator did not sign it")
 	}
 	none := jwt.Permission{Deny: jwt.StringList{">"}}

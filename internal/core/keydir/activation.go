@@ -36,7 +36,8 @@ func SignActivation(key nkeys.KeyPair, exporter, importer string, subject jwt.Su
 func keepTokens(next, had jwt.Imports) {
 	for _, in := range next {
 		for _, old := range had {
-			if in.Account == old.Account && in.Subject == old.Subject && in.Type == old.Type && sameToken(in.Token, old.Token) {
+			sameImport := in.Account == old.Account && in.Subject == old.Subject && in.Type == old.Type
+			if sameImport && sameToken(in.Token, old.Token) {
 				in.Token = old.Token
 			}
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
 
-// The kinds of keys that can be in an agent.
+// The kinds of keys that can be in an ssh-agent, which this file calls the agent.
 const (
 	ForOperator = "operator" // the key that signs accounts
 	ForAccounts = "accounts" // each account's own key
@@ -88,6 +88,7 @@ func NewAgent(o Offer) *Agent {
 	return a
 }
 
+// applyOffer stores the options that o sets. The keys in o.Keys replace the spare keys, unless they are used already.
 func (n *agentRecord) applyOffer(o Offer) {
 	switch {
 	case o.For != nil:
@@ -97,7 +98,7 @@ func (n *agentRecord) applyOffer(o Offer) {
 	case len(o.Keys) > 0 && n.For == nil:
 		n.For = []string{ForOperator, ForAccounts}
 	}
-	if n.For != nil {
+	if n.For != nil { // list each kind once, in the order of Kinds
 		n.For = slices.DeleteFunc(slices.Clone(Kinds), func(kind string) bool { return !slices.Contains(n.For, kind) })
 	}
 	if len(o.Keys) > 0 { // an earlier list may have been a mistake
@@ -148,7 +149,8 @@ func Accept(d *Dir, o Offer, planOnly bool) (newRule string, err error) {
 	}
 	before := slices.Clone(a.record.For)
 	a.record.applyOffer(o)
-	if !slices.Equal(before, a.record.For) || len(a.record.For) == 0 && len(o.Keys) > 0 {
+	keysIgnored := len(o.Keys) > 0 && len(a.record.For) == 0 // the user lists keys, but no kind of key comes from the agent
+	if keysIgnored || !slices.Equal(before, a.record.For) {
 		newRule = a.Rule()
 	}
 	if planOnly || !o.anyKeyReady() { // a wrong list must not become the rule for later commands
@@ -198,6 +200,7 @@ func (a *Agent) Reserve(kind, purpose string) (*signer.Key, error) {
 	return signer.New(prefixOf(kind), raw)
 }
 
+// choose returns the key that is reserved for a purpose, or else the first unused key that can sign now.
 func (a *Agent) choose(purpose string) (ed25519.PublicKey, error) {
 	if line := a.reserved[purpose]; line != "" {
 		return signer.ParseLine(line)
@@ -246,6 +249,7 @@ func (a *Agent) filter(lines []string, keep func(stored string) bool) (keys []ed
 	return keys, nil
 }
 
+// stored returns the nkey under which the directory stores a key, or "". If that cannot be checked, the key counts as stored.
 func (a *Agent) stored(raw ed25519.PublicKey) string {
 	if a.dir == nil {
 		return ""

@@ -10,15 +10,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/signer"
 )
 
-// If the operator's key is in an agent, an account keeps room for spareRevocations revocations, of revocationBytes bytes of JSON each.
+// An ssh-agent signs only a limited number of bytes, and far fewer if its key is in a hardware token. So if the operator's key is in an ssh-agent,
+// an account keeps room for spareRevocations revocations, of revocationBytes bytes of JSON each.
 const spareRevocations, revocationBytes = 32, 70
 
 // CheckSize refuses an account that is too large for the agent to sign. size is the length of its JWT, and revocations is how many the JWT has.
 // Existing revocations count against the reserved room, so that they never block a change that fits.
 func (a *Agent) CheckSize(account string, size, revocations int) error {
 	room := max(0, spareRevocations-revocations)
-	need := size + base64.RawURLEncoding.EncodedLen(room*revocationBytes+min(room, 1)*len(`"revocations":{},`))
-	limit := cmp.Or(a.record.Limit, signer.TokenLimit)
+	need := size
+	if room > 0 {
+		need += base64.RawURLEncoding.EncodedLen(len(`"revocations":{},`) + room*revocationBytes)
+	}
+	limit := cmp.Or(a.record.Limit, signer.TokenLimit) // without --agent-limit, assume a hardware token
 	if need <= limit {
 		return nil
 	}

@@ -60,7 +60,8 @@ func (d *Dir) Shut(token string, serverJWTs []string, p Passage, restoreAccount 
 		return "", err
 	}
 	c.Tags.Add(blockedTag)
-	c.Limits.Conn, c.Limits.LeafNodeConn, c.Limits.Exports, c.Limits.WildcardExports = 0, 0, jwt.NoLimit, true
+	c.Limits.Conn, c.Limits.LeafNodeConn = 0, 0
+	c.Limits.Exports, c.Limits.WildcardExports = jwt.NoLimit, true // the account's own limits must not forbid the exports of p
 	c.Imports, c.Mappings, c.Authorization = nil, nil, jwt.ExternalAuthorization{}
 	c.Exports = jwt.Exports{{Subject: jwt.Subject(p.Out), Type: jwt.Stream, TokenReq: true}}
 	for _, subject := range p.Services {
@@ -69,7 +70,8 @@ func (d *Dir) Shut(token string, serverJWTs []string, p Passage, restoreAccount 
 	if restoreAccount != nil {
 		in := &jwt.Import{Subject: jwt.Subject(p.In), Type: jwt.Stream}
 		in.Account, _ = restoreAccount.PublicKey()
-		if in.Token, err = SignActivation(restoreAccount, "", c.Subject, in.Subject, in.Type, now); err != nil {
+		const issuerAccount = "" // not needed, because the exporter's identity key signs
+		if in.Token, err = SignActivation(restoreAccount, issuerAccount, c.Subject, in.Subject, in.Type, now); err != nil {
 			return "", err
 		}
 		c.Limits.Imports, c.Imports = jwt.NoLimit, jwt.Imports{in}

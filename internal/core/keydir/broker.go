@@ -66,7 +66,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 	if err != nil && !errors.Is(err, files.ErrLocked) {
 		return nil, nil, fmt.Errorf("broker lock: %w", err)
 	}
-	if err != nil {
+	if err != nil { // another process has the lock
 		if r := d.Announced(ctx); r != nil {
 			return nil, r, nil
 		}
@@ -85,7 +85,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		return nil, running, err
 	}
 	lock := &BrokerLock{dir: d, unlock: &unlock}
-	if err := files.Remove(d.join(brokerFile)); err != nil {
+	if err := files.Remove(d.join(brokerFile)); err != nil { // a killed broker may have left its record
 		return nil, nil, errors.Join(fmt.Errorf("broker record: %w", err), lock.Release())
 	}
 	return lock, nil, nil

@@ -28,7 +28,7 @@ import (
 type Bundle struct {
 	Info     SpaceInfo         `json:"record"`
 	Accounts map[string]string `json:"accounts"` // JWTs, by [AccountID]
-	Seeds    map[string][]byte `json:"seeds"`    // by public key; for a key in an agent, the reference to it
+	Seeds    map[string][]byte `json:"seeds"`    // by public key; for a key in an ssh-agent, the reference to it
 	Files    map[string][]byte `json:"files"`    // other files below spaces/NAME, by slash-separated path
 	Issued   map[string][]byte `json:"issued"`   // files below issued/NAME
 }
@@ -54,7 +54,7 @@ func (d *Dir) Bundle(space string) (*Bundle, error) {
 	if b.Info, err = d.Space(space); err != nil {
 		return nil, err
 	}
-	b.Info.Away = ""
+	b.Info.Away = "" // a move or restore that is under way concerns only this directory
 	for _, id := range sorted.Keys(b.Accounts) {
 		if err := d.bundleSeeds(b, space, id); err != nil {
 			return nil, err
@@ -76,7 +76,7 @@ func (d *Dir) bundle(space string) (*Bundle, error) {
 	if err := errors.Join(filesErr, issuedErr); err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return name == spaceFile || KindOf(name).Rule == Stays })
+	maps.DeleteFunc(b.Files, func(name string, _ []byte) bool { return name == spaceFile || staysInDirectory(name) })
 	for _, id := range ids {
 		if err := d.bundleAccount(b, space, id); err != nil {
 			return nil, err
@@ -85,6 +85,10 @@ func (d *Dir) bundle(space string) (*Bundle, error) {
 	return b, nil
 }
 
+// staysInDirectory reports whether a file of a space is neither put into a bundle nor taken from one.
+func staysInDirectory(name string) bool { return KindOf(name).Rule == Stays }
+
+// bundleAccount moves an account's JWT from b.Files to b.Accounts, and adds its merge state to b.Files.
 func (d *Dir) bundleAccount(b *Bundle, space, id string) error {
 	a, err := d.Account(space, id)
 	if err != nil {
@@ -127,7 +131,7 @@ func (d *Dir) bundleSeeds(b *Bundle, space, id string) error {
 func (d *Dir) readTree(rel string) (map[string][]byte, error) {
 	out := map[string][]byte{}
 	err := filepath.WalkDir(d.join(rel), func(at string, e fs.DirEntry, err error) error {
-		if err == nil && e.Type().IsRegular() && !isTemp(e.Name()) && !source.Junk(e.Name()) && !strings.HasSuffix(e.Name(), ".lock") {
+		if err == nil && isRecordFile(e) {
 			var data []byte
 			if data, err = readRegular(at); err == nil {
 				out[filepath.ToSlash(strings.TrimPrefix(at, d.join(rel)+string(filepath.Separator)))] = data
@@ -139,6 +143,11 @@ func (d *Dir) readTree(rel string) (map[string][]byte, error) {
 		return err
 	})
 	return out, err
+}
+
+func isRecordFile(e fs.DirEntry) bool {
+	leftover := isTemp(e.Name()) || source.Junk(e.Name())
+	return e.Type().IsRegular() && !leftover && !strings.HasSuffix(e.Name(), ".lock")
 }
 
 // Check refuses a bundle that would write anything but its own space's files and account keys.
@@ -163,7 +172,9 @@ func (b *Bundle) Check(space string) error {
 		}
 	}
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(b.Files)), slices.Collect(maps.Keys(b.Issued))) {
-		if !filepath.IsLocal(name) || path.Clean(name) != name || name == spaceFile || name == restoringFile {
+		inside := filepath.IsLocal(name) && path.Clean(name) == name
+		reserved := name == spaceFile || name == restoringFile
+		if !inside || reserved {
 			errs = append(errs, fmt.Errorf("file %q does not belong to the space", name))
 		}
 	}
@@ -178,11 +189,13 @@ func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
 // UnpackJoined writes a bundle's keys, files and accounts, but not space.yaml. The directory's operator signs the accounts, which get the
 // revocations of both versions. [KindOf] has the rules for the files.
 func UnpackJoined(d *Dir, space string, b *Bundle, progress *Restoring, now time.Time) error {
-	if err := d.joinSeeds(space, b, progress.Keep); err != nil {
+	directoryWins := progress.Keep // over the bundle, where both have a version
+	if err := d.joinSeeds(space, b, directoryWins); err != nil {
 		return err
 	}
-	if !progress.Keep || progress.Partial {
-		if err := cmp.Or(d.joinIssued(space, b.Issued, progress.Keep), d.joinFolder(space, b, progress.Keep, now)); err != nil {
+	needsRecords := !directoryWins || progress.Partial // Partial: the directory may lack records that the bundle has
+	if needsRecords {
+		if err := cmp.Or(d.joinIssued(space, b.Issued, directoryWins), d.joinFolder(space, b, directoryWins, now)); err != nil {
 			return err
 		}
 	}
@@ -191,17 +204,17 @@ func UnpackJoined(d *Dir, space string, b *Bundle, progress *Restoring, now time
 		return err
 	}
 	for _, id := range sorted.Keys(b.Accounts) {
-		if err := d.unpackAccount(space, id, b.Accounts[id], progress.Keep, listedUsers); err != nil {
+		if err := d.unpackAccount(space, id, b.Accounts[id], directoryWins, listedUsers); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// joinSeeds writes a bundle's seeds. If the directory's version wins (keep), it writes only the missing seeds of keys that the directory trusts.
-func (d *Dir) joinSeeds(space string, b *Bundle, keep bool) error {
+// joinSeeds writes a bundle's seeds. If the directory's version wins, it writes only the missing seeds of keys that the directory trusts.
+func (d *Dir) joinSeeds(space string, b *Bundle, directoryWins bool) error {
 	var trusted map[string]bool
-	if keep {
+	if directoryWins {
 		own, err := d.bundle(space)
 		if err != nil {
 			return err
@@ -210,7 +223,9 @@ func (d *Dir) joinSeeds(space string, b *Bundle, keep bool) error {
 	}
 	for _, public := range sorted.Keys(b.Seeds) {
 		had, err := d.HasSeed(public)
-		if err == nil && (!keep || trusted[public] && !had) {
+		missing := trusted[public] && !had
+		wanted := missing || !directoryWins
+		if err == nil && wanted {
 			_, err = d.write(keyPath(public), b.Seeds[public])
 		}
 		if err != nil {
@@ -220,12 +235,13 @@ func (d *Dir) joinSeeds(space string, b *Bundle, keep bool) error {
 	return nil
 }
 
-func (d *Dir) joinIssued(space string, records map[string][]byte, keep bool) error {
+// joinIssued writes a bundle's records of credentials. If the directory wins, it replaces no record, and does not mark the records as complete.
+func (d *Dir) joinIssued(space string, records map[string][]byte, directoryWins bool) error {
 	have, err := d.list(issuedRel(space))
 	if err != nil {
 		return err
 	}
-	if keep {
+	if directoryWins {
 		records = maps.Clone(records)
 		for _, name := range append(have, completeFile) {
 			delete(records, name)
@@ -234,14 +250,15 @@ func (d *Dir) joinIssued(space string, records map[string][]byte, keep bool) err
 	return d.writeTree(issuedRel(space), records)
 }
 
-func (d *Dir) joinFolder(space string, b *Bundle, keep bool, now time.Time) error {
+// joinFolder joins the files of a space with those of a bundle. It writes the files that change, and removes the files that the result lacks.
+func (d *Dir) joinFolder(space string, b *Bundle, directoryWins bool, now time.Time) error {
 	folder := filepath.Join("spaces", space)
 	own, err := d.readTree(folder)
 	if err != nil {
 		return err
 	}
 	winner, other := b.Files, own
-	if keep {
+	if directoryWins {
 		winner, other = other, winner
 	}
 	joined, err := joinFiles(winner, other, now)
@@ -256,21 +273,22 @@ func (d *Dir) joinFolder(space string, b *Bundle, keep bool, now time.Time) erro
 			delete(joined, name)
 		}
 	}
-	maps.DeleteFunc(joined, func(name string, _ []byte) bool { return KindOf(name).Rule == Stays })
+	maps.DeleteFunc(joined, func(name string, _ []byte) bool { return staysInDirectory(name) })
 	if err := d.writeTree(folder, joined); err != nil {
 		return err
 	}
 	return d.remove(gone...)
 }
 
-func (d *Dir) unpackAccount(space, id, token string, keep bool, listedUsers *Roster) error {
-	other := token
+// unpackAccount signs and writes the winning version of an account, with the revocations and key removals of both versions.
+func (d *Dir) unpackAccount(space, id, token string, directoryWins bool, listedUsers *Roster) error {
+	other := token // after the switch, token is the winning version and other is the losing one
 	had, err := d.Account(space, id)
 	switch {
-	case errors.Is(err, ErrNotFound):
+	case errors.Is(err, ErrNotFound): // only the bundle has the account
 	case err != nil:
 		return err
-	case keep:
+	case directoryWins:
 		token = had.JWT
 	default:
 		other = had.JWT
@@ -328,7 +346,7 @@ func (d *Dir) writeTree(rel string, list map[string][]byte) error {
 	return d.wrote(rel)
 }
 
-// SignersReady fails if an unscoped signing key of the space belongs in an agent, and is not there. A restore needs those keys to log in.
+// SignersReady fails if an unscoped signing key of the space belongs in an ssh-agent, and is not there. A restore needs those keys to log in.
 func (b *Bundle) SignersReady() error {
 	for _, id := range slices.Sorted(maps.Keys(b.Accounts)) {
 		claims, err := jwt.DecodeAccountClaims(b.Accounts[id])

@@ -9,14 +9,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 )
 
-// CheckCaseCollisions refuses a case collision: a new space or account whose path differs only by case from another path. accounts are ids, see [AccountID].
-// The directory need not exist.
+// CheckCaseCollisions refuses a case collision: a new space or account whose path differs only by case from another path. accounts are ids,
+// see [AccountID]. The directory need not exist.
 func CheckCaseCollisions(dir, space string, accounts ...string) error {
 	return claimAccounts(new(files.Paths), dir, space, accounts...)
 }
 
 func claimAccounts(paths *files.Paths, dir, space string, accounts ...string) error {
-	for _, id := range append([]string{""}, accounts...) {
+	for _, id := range append([]string{""}, accounts...) { // every space has a first account, whose id is ""
 		if caseCollision := paths.Claim(filepath.Join(dir, accountRel(space, id))); caseCollision != nil {
 			return exit.Refused(fmt.Errorf("space %s: %s", space, caseCollision), files.TwinHint)
 		}
@@ -24,8 +24,8 @@ func claimAccounts(paths *files.Paths, dir, space string, accounts ...string) er
 	return nil
 }
 
-// CheckRestoredCaseCollisions is like [CheckCaseCollisions] for the accounts of a backup. Case collisions within the backup are not new, so it refuses them only on a
-// file system that ignores case.
+// CheckRestoredCaseCollisions is like [CheckCaseCollisions] for the accounts of a backup. Case collisions within the backup are not new,
+// so it refuses them only on a file system that ignores case.
 func CheckRestoredCaseCollisions(d *Dir, space string, accounts []string) error {
 	ignoresCase, err := d.exists(strings.ToUpper(operatorFile))
 	if err != nil {

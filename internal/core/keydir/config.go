@@ -89,9 +89,9 @@ func (d *Dir) settings(o ServerOptions) (s settings, err error) {
 		o.MaxPayload, o.SyncAlways = asked.MaxPayload, o.SyncAlways || asked.SyncAlways
 	}
 	s.ServerOptions = o.withDefaults(d.SignerKey())
-	operator, noOperator := d.readFile(operatorFile)
-	system, noSystem := d.readFile(systemFile)
-	if err := cmp.Or(s.check(), noOperator, noSystem); err != nil {
+	operator, operatorErr := d.readFile(operatorFile)
+	system, systemErr := d.readFile(systemFile)
+	if err := cmp.Or(s.check(), operatorErr, systemErr); err != nil {
 		return s, err
 	}
 	s.operator, s.system = string(operator), string(system)
@@ -139,7 +139,7 @@ func (d *Dir) ServerConfig(options ServerOptions) ([]byte, error) {
 		return nil, err
 	}
 	store := cmp.Or(o.Store, d.path)
-	if !o.Detached {
+	if !o.Detached { // the server can read the directory, so it gets the path of the operator's JWT
 		o.operator = d.join(operatorFile)
 	}
 	var b strings.Builder
@@ -217,7 +217,7 @@ func quote(s string) string {
 		case c == '"' || c == '\\':
 			b.WriteByte('\\')
 			b.WriteByte(c)
-		case c < ' ' || c == 0x7f || c > 0x7f && !valid:
+		case c < ' ', c == 0x7f, c > 0x7f && !valid: // a control character, or a byte of text that is not UTF-8
 			fmt.Fprintf(&b, `\x%02x`, c)
 		default:
 			b.WriteByte(c)
@@ -240,7 +240,7 @@ func (d *Dir) preloads() (all []preload, err error) {
 		}
 		var claims jwt.ClaimsData
 		token := string(text)
-		if len(token) > jwt.MaxTokenSize {
+		if len(token) > jwt.MaxTokenSize { // an earlier release stored a JWT that no server can load
 			token, err = d.shrink(token)
 		}
 		if err := cmp.Or(err, Payload(token, &claims)); err != nil {

@@ -107,7 +107,8 @@ func Relocate(config []byte, to string) []byte {
 	return quotedText().ReplaceAllFunc(config, func(quoted []byte) []byte {
 		path, _ := strconv.Unquote(string(quoted))
 		rest, begins := strings.CutPrefix(path, from)
-		if inside := rest == "" || strings.HasPrefix(rest, separator(from)); !begins || !inside {
+		inside := begins && (rest == "" || strings.HasPrefix(rest, separator(from)))
+		if !inside {
 			return quoted
 		}
 		return []byte(quote(to + strings.ReplaceAll(rest, separator(from), separator(to))))
@@ -141,7 +142,7 @@ func writtenIn(config io.Reader) string {
 		if err != nil || separator(operator) == "" {
 			return ""
 		}
-		return operator[:max(1, strings.LastIndex(operator, separator(operator)))]
+		return operator[:max(1, strings.LastIndex(operator, separator(operator)))] // the folder of operator.jwt, which may be "/"
 	}
 	return ""
 }

@@ -39,7 +39,8 @@ func ContractPath(dir, space, version string) string {
 func ContractsOf(dir, space string) (c Contracts, err error) {
 	d := &Dir{path: dir}
 	there, err := d.readJSON(contractsRel(space), &c)
-	if err == nil && there && (c.Schema != contractsSchema || !filepath.IsLocal(c.Current) || !filepath.IsLocal(c.First)) {
+	valid := c.Schema == contractsSchema && filepath.IsLocal(c.Current) && filepath.IsLocal(c.First)
+	if there && !valid { // there is false after an error
 		err = fmt.Errorf("%s is not a record of the format %s", d.join(contractsRel(space)), contractsSchema)
 	}
 	if err != nil {

@@ -8,11 +8,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 )
 
+// noSpace in place of a space's name selects the system credentials in creds/.
+const noSpace = ""
+
 func credsRel(space, name string) (string, error) {
 	if err := checkName("credential", name); err != nil {
 		return "", err
 	}
-	if space == "" {
+	if space == noSpace {
 		return filepath.Join("creds", name+credsSuffix), nil
 	}
 	return filepath.Join("spaces", space, "creds", name+credsSuffix), checkName("space", space)
@@ -34,7 +37,7 @@ func (d *Dir) Creds(space, name string) (string, error) {
 // ListCreds returns the sorted names of a space's credentials, or of the system credentials if space is "".
 func (d *Dir) ListCreds(space string) ([]string, error) {
 	rel := "creds"
-	if space != "" {
+	if space != noSpace {
 		if err := checkName("space", space); err != nil {
 			return nil, err
 		}
@@ -56,7 +59,7 @@ func (d *Dir) ListCreds(space string) ([]string, error) {
 
 // AddSystemCreds writes a system credential that the directory lacks. If the system account does not trust its signer, it is due for renewal.
 func AddSystemCreds(d *Dir, name string, text []byte) error {
-	rel, err := credsRel("", name)
+	rel, err := credsRel(noSpace, name)
 	if err == nil {
 		_, err = d.write(rel, text)
 	}

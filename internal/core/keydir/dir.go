@@ -52,19 +52,22 @@ func IsLocal(name string) bool {
 type Dir struct {
 	path           string // an absolute path
 	operator       *jwt.OperatorClaims
-	rootOffline    bool             // see RootOffline
-	external       externalOperator // see Guest
+	rootOffline    bool             // the directory lacks the operator's root key, and has only a signing key
+	external       externalOperator // zero unless the operator is external; see Guest
 	system         *jwt.AccountClaims
-	loaded         [2]string         // the JWTs of operator and system
+	loaded         loadedJWTs
 	locked         atomic.Bool       // see Lock
 	accountsLocked atomic.Bool       // see LockAccounts
 	listed         *files.Paths      // set while accountsLocked, so that a folder is listed once for all new accounts
-	extraPublish   map[string]string // see Widen
-	admittedUser   *jwt.UserClaims   // see Admit
+	extraPublish   map[string]string // by credential file, a subject that its next renewal must allow; see Widen
+	admittedUser   *jwt.UserClaims   // a system user whose signing key the next renewal adds; see Admit
 	onWrite        func(rel string) error
 	agent          *Agent // nil until it is needed
 	cache          *Cache // nil unless [Cache.Open] opened the directory
 }
+
+// loadedJWTs are the texts of operator.jwt and system.jwt, as load last read them.
+type loadedJWTs struct{ operator, system string }
 
 // Open opens a directory and checks that it is complete, signed by its operator, and private to this user, every seed included. It returns
 // ErrNotMade if there is no space directory at path.
@@ -122,7 +125,9 @@ func (d *Dir) SignerKey() string {
 	if d.Guest() {
 		return d.external.Signer
 	}
-	if d.rootOffline || len(d.operator.SigningKeys) > 0 && d.operator.Tags.Contains(replacingTag) { // the servers do not trust the new key yet
+	// While the operator is being replaced, its first signing key is the old key. The servers do not trust the new key yet.
+	replacing := len(d.operator.SigningKeys) > 0 && d.operator.Tags.Contains(replacingTag)
+	if d.rootOffline || replacing {
 		return d.operator.SigningKeys[0]
 	}
 	return d.operator.Subject
@@ -162,7 +167,8 @@ func notMade(path string) error {
 func checkName(what, name string) error {
 	for i, r := range name {
 		alnum := r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z'
-		if !alnum && (i == 0 || r != '-' && r != '_') {
+		separator := i > 0 && (r == '-' || r == '_')
+		if !alnum && !separator {
 			return badName(what, name)
 		}
 	}
@@ -185,8 +191,8 @@ func (d *Dir) load() error {
 	if err != nil {
 		return err
 	}
-	system, noSystem := d.readFile(systemFile)
-	texts := [2]string{string(operator), string(system)}
+	system, systemErr := d.readFile(systemFile) // an error of the operator is reported first
+	texts := loadedJWTs{operator: string(operator), system: string(system)}
 	if d.system != nil && texts == d.loaded {
 		return nil
 	}
@@ -200,10 +206,12 @@ func (d *Dir) load() error {
 	if d.external, err = d.readExternal(); err != nil {
 		return err
 	}
-	there, err := d.exists(keyPath(op.Subject))
-	d.operator, d.rootOffline = op, len(op.SigningKeys) > 0 && !there && err == nil // a caller that needs the seed reports the error
-	if noSystem != nil {
-		return noSystem
+	hasRoot, err := d.exists(keyPath(op.Subject))
+	lacksRoot := err == nil && !hasRoot // a caller that needs the seed reports the error
+	d.operator = op
+	d.rootOffline = lacksRoot && len(op.SigningKeys) > 0
+	if systemErr != nil {
+		return systemErr
 	}
 	sys, err := d.decodeAccount(string(system))
 	if err != nil {

@@ -86,7 +86,7 @@ func (d *Dir) checkOurs() error {
 	var foreign string
 	for _, e := range entries {
 		switch name := e.Name(); {
-		case name == operatorFile || name == makingFile:
+		case name == operatorFile || name == makingFile: // a space directory, complete or not
 			return nil
 		case !IsLock(name) && name != files.TmpPrefix+makingFile+files.TmpSuffix:
 			foreign = name
@@ -111,10 +111,11 @@ func (d *Dir) make(o Options) error {
 	if _, err := d.write(ignoreFile, []byte(ignoreAll)); err != nil {
 		return err
 	}
-	if err := d.remove("keys", "creds", systemFile, externalFile, agentFile); err != nil {
+	if err := d.remove("keys", "creds", systemFile, externalFile, agentFile); err != nil { // what a killed run has left
 		return err
 	}
-	if _, err := Accept(d, o.offer, false); err != nil {
+	const planOnly = false
+	if _, err := Accept(d, o.offer, planOnly); err != nil { // store the ssh-agent options before any key is made
 		return err
 	}
 	if o.external != nil {

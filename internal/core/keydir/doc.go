@@ -15,6 +15,7 @@
 //	  spaces/<space>/account….jwt.merged  which claims of that account other programs wrote, and which of its JWTs were merged
 //	  spaces/<space>/callout.json         the public keys of its auth callout service
 //	  spaces/<space>/plane/, plane.sock   the keys and logins of its authority plane, and the socket of the running plane
+//	  spaces/<space>/users.json           its listed users, and the credentials that apply has issued to them
 //	  spaces/<space>/revoked.json         how long each revocation is needed
 //	  spaces/<space>/denials/             revocation sets that wait for a lock or a lease
 //	  spaces/<space>/contract.json        the version in contracts/ that the space was last provisioned with, unless it is built in
@@ -26,6 +27,9 @@
 //	  spaces/<space>/creds/<name>.creds   credentials kept with the space
 //	  spaces/<space>/lockouts.jsonl       KV revocations: they are stored in streams, so a restore must repeat them
 //	  spaces/<space>/log.jsonl            append-only log of each change, and of the doctor's result before it
+//	  issued/<space>/                     one record for each minted credential, until it expires
+//	  agent.json                          which kinds of new keys come from an ssh-agent, and its spare keys
+//	  guest.json                          the public keys that the directory uses under an external operator
 //	  servers.json                        the external servers that use these keys
 //	  server.conf                         a configuration that a stock nats-server runs unchanged
 //	  jetstream/, resolver/               stores of the broker
@@ -40,4 +44,22 @@
 //
 // Every file is replaced atomically (file.go). A change of several files begins with a marker (….making) and ends with one commit
 // point, so the next run can redo a killed run. Other programs may push an account too, so each new JWT is a three-way merge (merge.go).
+//
+// Some released names cannot change, and differ from the words of the manual:
+//
+//	Guest           the directory is under an external operator, which cotalctl does not manage
+//	GuestKey        the directory's signing key in the system account of that operator
+//	Roster, Member  the record of the listed users, and one listed user
+//	Issued          the record of one credential
+//	Gap             an unrecorded period
+//	Held            what the servers have: their JWTs of an account, or their value of a claim
+//	Away            why a space is not served here: it has moved, or is being moved or restored
+//	Shut, Reopen    block all connections of an account, and allow them again
+//	Visitor         a restore account: a temporary account that reaches the streams of a blocked account
+//	Passage         the exports and imports between those two accounts
+//	Bundle          all files of one space, for a backup or a move
+//	Waiting         revocation sets that are deferred, because their command could not get a lock or a lease
+//	DenyOnly        add revocations to the servers' JWT and remove signing keys from it, but change nothing else
+//	Agent, Offer    the source of new keys (files or an ssh-agent), and a command's options for it
+//	Known           what the directory knows of its external servers
 package keydir

@@ -48,7 +48,7 @@ func (d *Dir) GuestKey() string { return d.external.SystemKey }
 func (d *Dir) FormerGuestKey() string { return d.external.FormerKey }
 
 // OperatorJWT is the JWT of the operator.
-func (d *Dir) OperatorJWT() string { return d.loaded[0] }
+func (d *Dir) OperatorJWT() string { return d.loaded.operator }
 
 // OperatorOf returns the claims of the directory's operator. Callers must not modify them.
 func OperatorOf(d *Dir) *jwt.OperatorClaims { return d.operator }
@@ -58,7 +58,8 @@ func (d *Dir) OperatorName() string { return d.operator.Name }
 
 func (d *Dir) readExternal() (g externalOperator, err error) {
 	there, err := d.readJSON(externalFile, &g)
-	if err == nil && there && (g.Schema != externalSchema || !nkeys.IsValidPublicOperatorKey(g.Signer)) {
+	valid := g.Schema == externalSchema && nkeys.IsValidPublicOperatorKey(g.Signer)
+	if there && !valid { // there is false after an error
 		err = damaged(d.join(externalFile), errors.New("it names no key of an operator, or a newer cotalctl wrote it"))
 	}
 	return g, err
@@ -104,6 +105,7 @@ func Rejoin(d *Dir, h ExternalOperator, now time.Time, rand io.Reader) error {
 	return d.DropSigningKey(old)
 }
 
+// writeExternal stores the two keys of h, guest.json and the JWT of the system account. The caller then writes operator.jwt.
 func (d *Dir) writeExternal(h ExternalOperator) error {
 	signer, errSigner := h.Signer.PublicKey()
 	systemKey, errSystem := h.SystemKey.PublicKey()
@@ -133,15 +135,15 @@ func (d *Dir) RenewGuest(now time.Time, rand io.Reader) error {
 	}
 	defer signer.Wipe()
 	users, o := d.systemUsers(), Options{Now: now, Rand: rand}
-	creds, rescue := d.dueIn(d.system, users, now)
+	credsDue, rescueDue := d.dueIn(d.system, users, now)
 	next := map[string][]byte{}
-	if rescue {
+	if rescueDue {
 		if next[rescueFile], err = mintRescue(SystemIssuer{d.system.Subject, signer}, o); err != nil {
 			return err
 		}
 	}
 	for _, rel := range sorted.Keys(users) {
-		if !creds || rel == rescueFile {
+		if !credsDue || rel == rescueFile {
 			continue
 		}
 		users[rel].Pub.Allow.Add(d.extraPublish[rel]) // Add ignores ""

@@ -48,15 +48,18 @@ func ReplaceSigner(d *Dir, operator string, key nkeys.KeyPair, serverJWTs []stri
 	if err != nil {
 		return err
 	}
+	// Remember every JWT that a server may still have, so that it stays accepted without its key.
 	retired := append(slice.Map(serverJWTs, digest), digest(d.System().JWT))
 	for _, a := range accounts {
 		retired = append(retired, slice.Map(a.nextState(nil).Seen, func(s seenJWT) string { return s.SHA256 })...)
 	}
 	d.external.Retired = sorted.Set(retired)
-	writes, err := d.signAll(key, time.Unix(max(now.Unix(), lastIssued(serverJWTs...)+1), 0), nil)
+	afterServers := time.Unix(max(now.Unix(), lastIssued(serverJWTs...)+1), 0)
+	writes, err := d.signAll(key, afterServers, nil)
 	if err != nil {
 		return err
 	}
+	// Accept the old and the new keys while the accounts are written.
 	d.external.OtherKeys = sorted.Set(d.external.OtherKeys, d.operator.SigningKeys, []string{d.external.Signer, public})
 	if err := cmp.Or(d.keepKey(key, public), KeepKeys(d)); err != nil {
 		return err
@@ -69,6 +72,7 @@ func ReplaceSigner(d *Dir, operator string, key nkeys.KeyPair, serverJWTs []stri
 	if _, err := d.write(operatorFile, []byte(operator)); err != nil {
 		return err
 	}
+	// The commit point: from here on, the new key is the signer.
 	d.external.Signer = public
 	d.external.OtherKeys = nil
 	if err := KeepKeys(d); err != nil {

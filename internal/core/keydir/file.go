@@ -66,7 +66,7 @@ func (d *Dir) sweep() error {
 				return nil
 			case err != nil:
 				return err
-			case e.IsDir() && top == "" && path != d.path:
+			case e.IsDir() && top == "" && path != d.path: // "" stands for the files at the top, without the folders
 				return fs.SkipDir
 			case isTemp(e.Name()) && e.Type().IsRegular():
 				return os.Remove(path)

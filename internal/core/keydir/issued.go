@@ -35,7 +35,7 @@ type Issued struct {
 	// Contract is the stored version or built-in name of the contract whose permissions the credential carries, if any.
 	Contract string         `json:"contract,omitempty"`
 	Values   map[string]any `json:"values,omitempty"` // the parameters of a minted credential
-	Placed   string         `json:"placed,omitempty"` // the account that mint was asked for
+	Placed   string         `json:"placed,omitempty"` // the name of the account that mint was asked for, if any
 
 	KeyReused bool `json:"-"` // the user key existed before; only RecordIssued reads this
 }
@@ -59,7 +59,8 @@ func (d *Dir) IssuedComplete(space string) (bool, error) {
 
 func issuedRel(space string) string { return filepath.Join("issued", space) }
 
-// RecordIssued stores a record of each credential and deletes the expired records. It needs no lock, because each record has its own file.
+// RecordIssued stores a record of each credential. It needs no lock, because each record has its own file. It also deletes the expired records,
+// but at most once a minute in a directory that a [Cache] has opened.
 func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 	if err := checkName("space", space); err != nil {
 		return err
@@ -101,7 +102,8 @@ func RewriteIssued(d *Dir, space string, edit func(Issued) Issued) error {
 		var i Issued
 		rel := filepath.Join(issuedRel(space), name)
 		there, err := d.readJSON(rel, &i)
-		if next := edit(i); there && err == nil && next.Profile != i.Profile {
+		next := edit(i)
+		if there && next.Profile != i.Profile { // there is false after an error
 			err = d.writeJSON(rel, next)
 		}
 		if err != nil {

@@ -137,8 +137,10 @@ func joinTimes(winner *map[string]int64, other map[string]int64, _ time.Time) er
 	return nil
 }
 
+// joinUnrecordedPeriods widens the winner's period to cover both. The start of a period counts only while its credentials may be valid (Open).
 func joinUnrecordedPeriods(winner *Gap, other Gap, now time.Time) error {
-	if other.Open(now) && (!winner.Open(now) || other.From < winner.From) {
+	startsFirst := other.From < winner.From || !winner.Open(now)
+	if other.Open(now) && startsFirst {
 		winner.From = other.From
 	}
 	winner.To = max(winner.To, other.To)
@@ -159,6 +161,7 @@ func joinKVRevocations(winner, other []byte, _ time.Time) ([]byte, error) {
 	return append(more, winner...), nil
 }
 
+// joinRevokedNames joins callout-logins.json. It adds the other side's revoked names, and keeps the rest of the winner's file.
 func joinRevokedNames(winner *map[string]any, other map[string]any, _ time.Time) error {
 	names := func(record map[string]any) []string {
 		list, _ := record["revoked"].([]any)
@@ -191,6 +194,7 @@ func joinFolders(winner *map[string]json.RawMessage, other map[string]json.RawMe
 }
 
 // joinListedUsers keeps the record of every unexpired credential, so that removing a user revokes the credentials from both sides.
+// Ended has the credentials that must be revoked.
 func joinListedUsers(winner *Roster, other Roster, now time.Time) error {
 	if !winner.complete() || !other.complete() {
 		return errIncomplete
@@ -209,25 +213,30 @@ func joinListedUsers(winner *Roster, other Roster, now time.Time) error {
 		switch own := cmp.Or(winner.Users[name], byKey[newest.User]); {
 		case own == nil && theirs.Revoked: // keep Revoked after a removal, so the user stays revoked if it is listed again
 			winner.Users[name] = theirs
-		case revokedByWinner(newest):
+		case revokedByWinner(newest): // revoke the other side's credentials too
 			winner.Ended = append(winner.Ended, slice.Filter(theirs.Issued, isUnrecorded)...)
-		case own == nil && isUnrecorded(newest):
+		case own == nil && isUnrecorded(newest): // only the other side knows the user
 			winner.Users[name] = theirs
-		case own == nil:
+		case own == nil: // the credential has expired, or the winner has its record already
 		case winner.Users[name] != nil && revokedByOther(own.Newest()): // the other side has replaced the winner's credential
 			winner.End(name)
 			winner.Users[name] = theirs
-		default:
-			own.Revoked = own.Revoked || theirs.Revoked && !newest.Expired(now)
-			own.Removed = own.Removed && (theirs.Removed || !theirs.Revoked)
-			current := own.Newest()
+		default: // both sides have the user
+			if theirs.Revoked && !newest.Expired(now) {
+				own.Revoked = true
+			}
+			if theirs.Revoked && !theirs.Removed { // revoked by hand, and not only removed from a policy
+				own.Removed = false
+			}
+			current := own.Newest() // added again last, so that it stays the newest
 			for _, i := range append(slice.Filter(theirs.Issued, isUnrecorded), current) {
 				own.Add(i)
 			}
 		}
 	}
 	for name, own := range winner.Users {
-		if other.Users[name] == nil && !own.Revoked && revokedByOther(own.Newest()) {
+		removedByOther := other.Users[name] == nil && revokedByOther(own.Newest())
+		if removedByOther && !own.Revoked {
 			own.Revoked = true
 			own.Removed = true
 		}
@@ -248,7 +257,7 @@ func (r *Roster) revocationCheck() func(Issued) bool {
 
 // missingRevocations returns the revocations that an account lacks after a join: one side may have renewed a user that the other side revoked.
 func (r *Roster) missingRevocations(c *jwt.AccountClaims) jwt.RevocationList {
-	revoked := slice.Filter(r.Ended, func(i Issued) bool { return r.Leaving[i.Name] == nil })
+	revoked := slice.Filter(r.Ended, func(i Issued) bool { return r.Leaving[i.Name] == nil }) // a leaving user may still be put back
 	for _, m := range sorted.Values(r.Users) {
 		if m.Revoked {
 			revoked = append(revoked, m.Issued...)

@@ -36,7 +36,7 @@ func newKey(kind nkeys.PrefixByte, rand io.Reader) (nkeys.KeyPair, string, error
 	return key, public, nil
 }
 
-// keepKey writes the seed of a key, or the reference to a key in an agent.
+// keepKey writes the seed of a key, or the reference to a key in an ssh-agent.
 func (d *Dir) keepKey(key nkeys.KeyPair, public string) error {
 	if agentKey, is := key.(*signer.Key); is {
 		return d.keepReference(agentKey, public)

@@ -58,7 +58,7 @@ func Compare(d *Dir, space string, b *Bundle, now time.Time) (l Lineage, err err
 	l.Copy = !l.Unstamped && !l.OfShared && stamp != files.Stamp(d.join(filepath.Join("spaces", space, originFile)))
 	known := issueTimesOf(l.Own.Credentials(now))
 	l.Lacks = slices.ContainsFunc(b.Credentials(now), func(i Issued) bool { return !known.covers(i) })
-	for id, token := range b.Accounts {
+	for id, token := range b.Accounts { // a revocation raises no revision, and shows only in a later date
 		l.Lacks = l.Lacks || lastIssued(token) > lastIssued(l.Own.Accounts[id])
 	}
 	return l, nil
@@ -75,7 +75,8 @@ func (b *Bundle) hasRevisionBeyond(other *Bundle) bool {
 		tag := revisionOf(token)
 		had := append(other.stateOf(id).Revisions, revisionOf(other.Accounts[id]))
 		forgotten := revisionNumber(tag) < revisionNumber(had[0])
-		if other.Accounts[id] == "" || !slices.Contains(had, tag) && !forgotten {
+		known := slices.Contains(had, tag) || forgotten
+		if other.Accounts[id] == "" || !known {
 			return true
 		}
 	}
@@ -142,6 +143,7 @@ func issueTimesOf(records []Issued) issueTimes {
 	return l
 }
 
+// covers reports whether l has the credential i, or a later one with the same keys.
 func (l issueTimes) covers(i Issued) bool {
 	at, known := l[[2]string{i.User, i.Issuer}]
 	return known && at >= i.IssuedAt

@@ -117,13 +117,15 @@ func (d *Dir) Roster(space string) (*Roster, error) {
 	if err != nil {
 		return nil, exit.WithHint(err, LostRosterHint)
 	}
-	if r.InUse = there; !there {
+	r.InUse = there
+	if !there {
 		r.Users = map[string]*Member{}
 	}
 	return r, nil
 }
 
 // WriteRoster replaces the record of a space's listed users. It leaves out the expired credentials in Ended.
+// It writes nothing for a space that needs no such record (see InUse).
 func (d *Dir) WriteRoster(space string, r *Roster, now time.Time) error {
 	if err := checkName("space", space); err != nil || !r.InUse {
 		return err

@@ -100,7 +100,10 @@ func (d *Dir) awaitLock(ctx context.Context, name string, maxHold time.Duration,
 		bounded, cancel := context.WithTimeout(ctx, maxHold)
 		unlock, err := acquire(bounded)
 		cancel()
-		if !errors.Is(err, ErrLocked) || ctx.Err() != nil || written().Equal(before) {
+		if !errors.Is(err, ErrLocked) || ctx.Err() != nil {
+			return unlock, err
+		}
+		if written().Equal(before) { // one holder has kept the lock all the time
 			return unlock, err
 		}
 	}

@@ -21,7 +21,7 @@ const LogSchema = "cotalctl/log/v1"
 const (
 	LogSkipDoctor   = "skip-doctor"   // the command ran without the doctor
 	LogDoctorPassed = "doctor-passed" // the servers met every minimum requirement
-	LogUnledgered   = "unledgered"    // a credential was issued, but the space's plane has not entered it in the ledger
+	LogUnledgered   = "unledgered"    // a credential was issued, but the space's plane has not entered it in its ledger of credentials
 	LogRepair       = "repair"        // a credential for repairs was issued
 )
 
@@ -133,7 +133,8 @@ func appendSynced(path string, line []byte) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err == nil && made {
+	err = errors.Join(err, f.Close())
+	if err == nil && made { // the file is new, and its folder may be new too
 		err = errors.Join(files.SyncDir(filepath.Dir(path)), files.SyncDir(filepath.Dir(filepath.Dir(path))))
 	}
 	return err

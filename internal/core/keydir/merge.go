@@ -40,7 +40,8 @@ func (m threeWay) merge() merged {
 		maps.Copy(all, e)
 	}
 	for _, p := range all.positions() {
-		if _, whole := out.entries[position{claim: p.claim, name: p.name}]; p.part != "" && !whole { // the enclosing entry was removed
+		_, hasEnclosing := out.entries[position{claim: p.claim, name: p.name}]
+		if p.part != "" && !hasEnclosing { // the enclosing entry was removed
 			continue
 		}
 		v, others := m.decide(p)
@@ -63,14 +64,15 @@ func (m threeWay) decide(p position) (v any, others bool) {
 	last, wasSet := m.last[p]
 	next, isSet := m.next[p]
 	onServers, isOnServers := m.onServers[p]
+	revokedByOthers := p.claim == revocations && isOnServers && (!wasSet || seconds(onServers) > seconds(last))
+	own := wasSet || isSet || alwaysSet(p)
 	switch {
-	case p.claim == revocations && isOnServers && (!wasSet || seconds(onServers) > seconds(last)):
+	case revokedByOthers: // the later time wins
 		if seconds(next) > seconds(onServers) {
 			return next, true
 		}
 		return onServers, true
-	case wasSet || isSet || alwaysSet(p),
-		slices.Contains(m.removed, p.String()): // another writer brought the entry back from an older copy
+	case own, slices.Contains(m.removed, p.String()): // another writer may have brought a removed entry back from an older copy
 		return m.value(m.next, p), false
 	case isOnServers:
 		return onServers, !reflect.DeepEqual(onServers, m.defaults[p])
@@ -90,21 +92,26 @@ func (m threeWay) value(e entries, p position) any {
 // Revocations never conflict, because the later time wins.
 func (m threeWay) conflicts(p position) []Conflict {
 	last, next := m.value(m.last, p), m.value(m.next, p)
-	if p.claim == revocations || p.claim == signingKeys && next == nil { // a key is removed even if another writer changed its scope
+	removesKey := p.claim == signingKeys && next == nil // a key is removed even if another writer changed its scope
+	if p.claim == revocations || removesKey {
 		return nil
 	}
-	l := flat(p, last)
-	n := flat(p, next)
-	h := flat(p, m.onServers[p])
-	all := maps.Clone(l)
-	maps.Copy(all, n)
-	maps.Copy(all, h)
+	before := flat(p, last)
+	ours := flat(p, next)
+	theirs := flat(p, m.onServers[p])
+	all := maps.Clone(before)
+	maps.Copy(all, ours)
+	maps.Copy(all, theirs)
 	var out []Conflict
 	for _, path := range slices.Sorted(maps.Keys(all)) {
-		if l[path] == n[path] || l[path] == h[path] || n[path] == h[path] || strings.HasSuffix(path, tokenPart) { // only we sign activation tokens
+		if strings.HasSuffix(path, tokenPart) { // only we sign activation tokens
 			continue
 		}
-		out = append(out, Conflict{Path: textfmt.Printable(path), Last: shown(path, l[path]), Held: shown(path, h[path]), Next: shown(path, n[path])})
+		bothChanged := ours[path] != before[path] && theirs[path] != before[path]
+		if bothChanged && ours[path] != theirs[path] {
+			out = append(out, Conflict{Path: textfmt.Printable(path), Last: shown(path, before[path]), Held: shown(path, theirs[path]),
+				Next: shown(path, ours[path])})
+		}
 	}
 	return out
 }
@@ -195,12 +202,19 @@ func defaultEntries(account string) (entries, error) {
 func (e entries) explicit(defaults entries, others map[string]bool) entries {
 	out := entries{}
 	for p, v := range e {
-		if was, ok := defaults[p]; !others[p.String()] && (!ok || alwaysSet(p) || !reflect.DeepEqual(was, v)) {
+		if others[p.String()] {
+			continue
+		}
+		byDefault, hasDefault := defaults[p]
+		isDefault := hasDefault && reflect.DeepEqual(byDefault, v)
+		if alwaysSet(p) || !isDefault {
 			out[p] = v
 		}
 	}
-	for p, was := range defaults {
-		if _, ok := e[p]; !ok && !others[p.String()] && len(flat(p, was)) > 0 {
+	for p, byDefault := range defaults {
+		_, isSet := e[p]
+		setToZero := !isSet && len(flat(p, byDefault)) > 0 // flat omits zero values
+		if setToZero && !others[p.String()] {
 			out[p] = nil
 		}
 	}

@@ -53,9 +53,12 @@ func (e entries) flat() map[string]string {
 	return out
 }
 
+// flat returns the non-zero values inside one entry as text, keyed by path.
 func flat(p position, v any) map[string]string {
 	out := map[string]string{}
-	if text, ok := v.(string); ok && p.name != "" && entryName(p.claim, text) == p.name { // a signing key without a scope, or a tag
+	text, isText := v.(string)
+	isOnlyName := isText && p.name != "" && entryName(p.claim, text) == p.name // a signing key without a scope, or a tag
+	if isOnlyName {
 		out[p.String()] = "present"
 		return out
 	}

@@ -96,7 +96,7 @@ func (d Document) entries() entries {
 
 // addClaim adds a claim to e. It splits an object by field, and a list by the names of its entries.
 func (e entries) addClaim(claim string, v any) {
-	if object, ok := v.(map[string]any); ok && len(object) > 0 && claim != defaultPermissions {
+	if object, _ := v.(map[string]any); len(object) > 0 && claim != defaultPermissions { // the permissions are merged as one value
 		for name, field := range object {
 			e[position{claim: claim, name: name}] = field
 		}
@@ -109,7 +109,7 @@ func (e entries) addClaim(claim string, v any) {
 	}
 	for _, entry := range list {
 		p := position{claim: claim, name: entryName(claim, entry)}
-		if export, ok := entry.(map[string]any); ok && claim == exports && export[revocations] != nil {
+		if export, _ := entry.(map[string]any); claim == exports && export[revocations] != nil { // they become an entry of their own
 			e[position{claim: claim, name: p.name, part: revocations}] = export[revocations]
 			export = maps.Clone(export)
 			delete(export, revocations)
@@ -159,18 +159,18 @@ func (e entries) document() map[string]any {
 	for _, p := range e.positions() {
 		list, isList := account[p.claim].([]any)
 		switch {
-		case p.claim == "":
+		case p.claim == "": // a top-level field
 			out[p.name] = e[p]
-		case p.name == "":
+		case p.name == "": // a claim that is one value
 			account[p.claim] = e[p]
-		case p.part != "":
+		case p.part != "": // a part of the list entry that was just added
 			if last := len(list) - 1; last >= 0 && entryName(p.claim, list[last]) == p.name { // otherwise the entry was removed
 				entry := maps.Clone(list[last].(map[string]any))
 				entry[p.part], list[last] = e[p], entry
 			}
-		case isList || entryName(p.claim, e[p]) != "":
+		case isList || entryName(p.claim, e[p]) != "": // an entry of a list
 			account[p.claim] = append(list, e[p])
-		default:
+		default: // a field of an object
 			object, _ := account[p.claim].(map[string]any)
 			if len(object) == 0 { // an existing empty map is shared with e and must not be modified
 				object = map[string]any{}

@@ -23,8 +23,9 @@ func (d *Dir) CheckSigned(a *Account, serverJWTs []string) error {
 // unmergedJWTs returns the account JWTs on the servers that other programs wrote and that are not merged yet, the newest last.
 func (d *Dir) unmergedJWTs(s AccountSpec, old *Account) ([]*Account, error) {
 	var out []*Account
-	for _, token := range s.Held {
-		if token == "" || token == old.JWT || BlocksConnections(token) {
+	for _, token := range s.Held { // the servers' JWTs, with "" for a server that has none
+		ours := token == old.JWT || BlocksConnections(token)
+		if token == "" || ours {
 			continue
 		}
 		c, err := d.decodeAccount(token)
@@ -47,20 +48,22 @@ func (d *Dir) unmergedJWTs(s AccountSpec, old *Account) ([]*Account, error) {
 }
 
 // withUnmerged applies the changes of each unmerged JWT to was. Servers may have different JWTs, and no change may be lost.
-func (a *Account) withUnmerged(was entries, unmerged []*Account, defaults entries, at time.Time) (entries, error) {
+func (a *Account) withUnmerged(was entries, unmerged []*Account, defaults entries, now time.Time) (entries, error) {
 	out := maps.Clone(was)
 	for _, n := range unmerged {
-		now, err := tokenEntries(n.JWT)
+		theirs, err := tokenEntries(n.JWT)
 		if err != nil {
 			return nil, err
 		}
 		all := maps.Clone(was)
-		maps.Copy(all, now)
+		maps.Copy(all, theirs)
 		for p := range all {
-			v, there := now[p]
+			v, there := theirs[p]
+			weakensRevocation := p.claim == revocations && seconds(v) < seconds(out[p])
 			switch {
-			case reflect.DeepEqual(was[p], v), a.mayBeOutdated(n.Claims.IssuedAt) && !a.mayAdd(p, was, now, defaults, n.Claims.IssuedAt),
-				p.claim == revocations && seconds(v) < seconds(out[p]) && !isFutureRevokeAll(p, out[p], at): // keep the later of two revocations
+			case reflect.DeepEqual(was[p], v): // this JWT has not changed the entry
+			case a.mayBeOutdated(n.Claims.IssuedAt) && !a.mayAdd(p, was, theirs, defaults, n.Claims.IssuedAt): // ignore an old JWT's change
+			case weakensRevocation && !isFutureRevokeAll(p, out[p], now): // keep the later of two revocations
 			case there:
 				out[p] = v
 			default:
@@ -84,9 +87,9 @@ func (a *Account) HasNews(serverJWTs []string) bool {
 // mayAdd reports whether to accept an entry from a JWT that may be outdated (see mayBeOutdated). Such a JWT may add entries, but may neither remove
 // an entry nor change an entry that this directory set. So if another program removed an entry in such a JWT, the entry comes back. A JWT from
 // before the directory recorded its removals may not add a signing key either.
-func (a *Account) mayAdd(p position, was, now, defaults entries, issued int64) bool {
+func (a *Account) mayAdd(p position, was, theirs, defaults entries, issued int64) bool {
 	switch {
-	case reflect.DeepEqual(now[p], defaults[p]):
+	case reflect.DeepEqual(theirs[p], defaults[p]): // a removal
 		return false
 	case p.claim == signingKeys && issued <= a.state.Unnoted: // the directory may have removed this key because it was stolen
 		return false

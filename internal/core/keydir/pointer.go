@@ -13,8 +13,8 @@ const maxPointer = 64 << 10
 
 var pointerKey = lazy.Regexp(`(?m)^state:`)
 
-// PointerText reads a pointer: the file that takes the place of a directory which is kept in a shared state. It returns false for any other path. An
-// empty file counts as a damaged pointer.
+// PointerText reads a pointer: the file that takes the place of a directory which is kept in a shared state. It returns false for any other path.
+// It returns true for an empty file too, so that the caller reports a damaged pointer.
 func PointerText(path string) ([]byte, bool) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > maxPointer {
 		return nil, false
@@ -23,5 +23,6 @@ func PointerText(path string) ([]byte, bool) {
 	if err == nil {
 		text, err = source.Text(path, text)
 	}
-	return text, err == nil && (pointerKey().Match(text) || len(bytes.TrimSpace(text)) == 0)
+	isPointer := pointerKey().Match(text) || len(bytes.TrimSpace(text)) == 0
+	return text, err == nil && isPointer
 }

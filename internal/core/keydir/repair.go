@@ -26,7 +26,7 @@ func (r Repair) Sign(account string, signer nkeys.KeyPair) ([]byte, *jwt.UserCla
 	c := jwt.NewUserClaims("USER")
 	c.Name = RepairProfile
 	c.IssuerAccount = account
-	c.Expires = int64(r.TTL.Seconds())
+	c.Expires = int64(r.TTL.Seconds()) // mintLike counts this from now, and puts a new key in place of "USER"
 	c.Tags.Add("profile:" + RepairProfile)
 	c.Pub.Allow.Add(r.Publish...)
 	c.Sub.Allow.Add(subject.Inbox + ".>") // the nats command's default

@@ -15,10 +15,11 @@ const (
 	RestoreOpening        // clients may have been let in
 )
 
-// Restoring records the progress of a restore. It is written before SpaceInfo.Away is set, and is valid only while Away equals Mark.
+// Restoring records the progress of a restore. It is written before SpaceInfo.Away is set to the reason why the space is not served.
+// It is valid only while Away equals Mark.
 type Restoring struct {
 	Backup string   `json:"backup"`
-	Mark   string   `json:"mark"`
+	Mark   string   `json:"mark"` // the text that this restore puts into SpaceInfo.Away
 	Stage  int      `json:"stage"`
 	Done   []string `json:"done"` // backup parts whose streams are restored
 
@@ -41,8 +42,11 @@ func (d *Dir) Restoring(space string) (*Restoring, error) {
 		return nil, err
 	}
 	var r Restoring
-	if there, err := d.readJSON(restoringRel(space), &r); !there || err != nil || r.Mark != info.Away {
+	if there, err := d.readJSON(restoringRel(space), &r); !there || err != nil {
 		return nil, err
+	}
+	if r.Mark != info.Away { // that restore has finished, or never began
+		return nil, nil
 	}
 	return &r, nil
 }
@@ -87,7 +91,8 @@ func (d *Dir) DropUnpacked(space string, r *Restoring) error {
 	for _, public := range r.Seeds {
 		err = errors.Join(err, d.DropSigningKey(public))
 	}
-	if err = errors.Join(err, d.remove(issuedRel(space))); err == nil && d.CopiedFrom() == "" {
+	err = errors.Join(err, d.remove(issuedRel(space)))
+	if err == nil && d.CopiedFrom() == "" { // in a copied directory, only server.conf names the old location
 		_, _, err = d.WriteServerConfig(d.ConfigOptions())
 	}
 	if err != nil {

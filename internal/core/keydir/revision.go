@@ -52,7 +52,7 @@ func (e entries) revised(tag string) entries {
 // nextRevision returns a revision tag above the directory's and the servers' revisions. Its suffix tells apart two copies with the same number.
 func (s AccountSpec) nextRevision(old *Account, diff []string) string {
 	n := revisionNumber(revisionOf(old.JWT))
-	for _, token := range s.Held {
+	for _, token := range s.Held { // the servers' JWTs
 		n = max(n, revisionNumber(revisionOf(token)))
 	}
 	return fmt.Sprintf("%s%d-%.8s", revisionTag, n+1, digest(fmt.Sprint(old.JWT, s.Now.UnixNano(), diff)))
@@ -64,7 +64,12 @@ func (d *Dir) CheckCurrent(a *Account, serverJWTs []string) error {
 	own := append(slices.Clone(a.state.Revisions), revisionOf(a.JWT))
 	for _, token := range serverJWTs {
 		tag := revisionOf(token)
-		if tag == "" || slices.Contains(own, tag) || revisionNumber(tag) < revisionNumber(own[0]) || !a.isUnmerged(token) {
+		if tag == "" || slices.Contains(own, tag) {
+			continue
+		}
+		forgotten := revisionNumber(tag) < revisionNumber(own[0])
+		adopted := !a.isUnmerged(token)
+		if forgotten || adopted {
 			continue
 		}
 		if c, err := d.decodeAccount(token); err == nil && c.Subject == a.Public {
@@ -83,8 +88,8 @@ func (d *Dir) Signed(account string, tokens []string) []string {
 	})
 }
 
-// byAge orders the JWTs of an account by revision, and then by date.
-func byAge(a, b string) int {
+// oldestFirst orders the JWTs of an account by revision, and then by date.
+func oldestFirst(a, b string) int {
 	return cmp.Or(cmp.Compare(revisionNumber(revisionOf(a)), revisionNumber(revisionOf(b))), cmp.Compare(lastIssued(a), lastIssued(b)),
 		strings.Compare(a, b))
 }
@@ -93,7 +98,7 @@ func byAge(a, b string) int {
 func (d *Dir) Newest(a *Account, serverJWTs []string, now time.Time) (token string, revoked jwt.RevocationList) {
 	signed := d.Signed(a.Public, serverJWTs)
 	if len(signed) > 0 {
-		token = slices.MaxFunc(signed, byAge)
+		token = slices.MaxFunc(signed, oldestFirst)
 	}
 	return token, Revocations(append(signed, a.JWT), now)[a.Public]
 }
@@ -123,7 +128,7 @@ func (d *Dir) DenyOnly(a *Account, serverJWTs []string, more jwt.RevocationList,
 	next.revoke(revoked)
 	next.revoke(more)
 	if !reflect.DeepEqual(was, next) {
-		next.dropCovered(len(base), now)
+		next.dropCovered(len(base), now) // the revocations that "*" makes needless
 	}
 	if reflect.DeepEqual(was, next) && lastIssued(base) == lastIssued(serverJWTs...) {
 		return base, nil

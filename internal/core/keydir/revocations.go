@@ -48,7 +48,7 @@ func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now ti
 	if err != nil {
 		return err
 	}
-	for u, expires := range until {
+	for u, expires := range until { // forget the users whose revocations were dropped
 		if !revoked[u] && expired(expires, now) {
 			delete(until, u)
 		}
@@ -57,10 +57,11 @@ func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now ti
 	for _, user := range users {
 		last, recorded := until[user]
 		delete(until, user)
-		if recorded || !revoked[user] {
-			if expires, known := lastExpiry(user, records); known {
-				until[user] = max(last, expires)
-			}
+		if revoked[user] && !recorded { // an earlier revocation stays forever
+			continue
+		}
+		if expires, known := lastExpiry(user, records); known {
+			until[user] = max(last, expires)
 		}
 	}
 	return d.writeJSON(revokedRel(space), until)
@@ -98,8 +99,12 @@ func (d *Dir) revoked(space string) (map[string]int64, error) {
 func (d *Dir) expiredUsers(space string, now time.Time, revised bool) ([]string, error) {
 	unrecorded, periodErr := d.Gap(space)
 	listed, err := d.exists(listedUsersRel(space))
-	if err := errors.Join(periodErr, err); err != nil || unrecorded.Open(now) || listed && !revised {
+	if err := errors.Join(periodErr, err); err != nil {
 		return nil, err
+	}
+	copyMayRenew := listed && !revised
+	if unrecorded.Open(now) || copyMayRenew {
+		return nil, nil
 	}
 	until, err := d.revoked(space)
 	maps.DeleteFunc(until, func(_ string, expires int64) bool { return !expired(expires, now) })

@@ -104,7 +104,7 @@ func RevocationsWarning(d *Dir, a *Account, maxPayload int) string {
 		return ""
 	}
 	limit := cmp.Or(maxPayload, jwt.MaxTokenSize)
-	if key, _ := AgentKey(d, d.SignerKey()); key != nil { // signing reports these errors
+	if key, _ := AgentKey(d, d.SignerKey()); key != nil { // an ssh-agent signs only so many bytes; signing reports the errors
 		if agent, err := AgentOf(d); err == nil {
 			limit = min(limit, cmp.Or(agent.record.Limit, signer.TokenLimit))
 		}

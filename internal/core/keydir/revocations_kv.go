@@ -17,22 +17,22 @@ type KVRevocation struct {
 	At   time.Time `json:"at"`
 	Kind string    `json:"kind"`
 
-	// For RevokedEntry.
+	// For RevokedEntry: the bucket entry, whose field "state" a restore sets again.
 	Account  string `json:"account,omitempty"` // see [AccountID]
 	Bucket   string `json:"bucket,omitempty"`
 	Key      string `json:"key,omitempty"`
-	Ledgered bool   `json:"ledgered,omitempty"` // only the plane may create the entry
-	State    string `json:"state,omitempty"`    // "" stands for revoked
+	Ledgered bool   `json:"ledgered,omitempty"` // only the plane may create the entry, so a restore leaves a missing one alone
+	State    string `json:"state,omitempty"`    // the value to set, such as "frozen"; "" stands for "revoked"
 
 	// For ByPlane.
 	Operation json.RawMessage `json:"operation,omitempty"`
 	Step      string          `json:"step,omitempty"` // what the administrator must still do after the plane has repeated Operation
 }
 
-// The kinds of [KVRevocation].
+// The kinds of [KVRevocation]. The last two are not revocations, but markers between them.
 const (
-	RevokedEntry = "entry"
-	ByPlane      = "plane"
+	RevokedEntry = "entry"    // an entry of a bucket was marked as revoked
+	ByPlane      = "plane"    // an operation of the plane, which only the plane can repeat
 	Restored     = "restored" // a restore has reset the streams to the time At
 	Repeated     = "repeated" // the plane has repeated the revocations that the restores before this line undid
 )

@@ -87,7 +87,8 @@ func (d *Dir) Key(a *Account, public string) (nkeys.KeyPair, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !a.Claims.SigningKeys.Contains(public) && (r == nil || public != r.Old && public != r.New) {
+	inRotation := r != nil && (public == r.Old || public == r.New)
+	if !a.Claims.SigningKeys.Contains(public) && !inRotation {
 		return nil, fmt.Errorf("account %s: %s is not one of its signing keys", a.Name, public)
 	}
 	return d.key(public)

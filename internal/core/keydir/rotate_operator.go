@@ -45,7 +45,7 @@ func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, serverJWTs []
 	if err != nil {
 		return err
 	}
-	for _, write := range append(writes, accounts...) { // write only after all signing, because an agent can refuse any signature
+	for _, write := range append(writes, accounts...) { // write only after all signing, because an ssh-agent can refuse any signature
 		if err := write(); err != nil {
 			return err
 		}
@@ -92,7 +92,7 @@ func (d *Dir) nextOperator(now time.Time, rand io.Reader) (key nkeys.KeyPair, pu
 	if key != nil || err != nil {
 		return key, public, nil, err
 	}
-	abandoned := public
+	abandoned := public // the key of a killed run that can no longer be used, or ""
 	old, err := d.OperatorSigner()
 	if err != nil {
 		return nil, "", nil, err
@@ -101,7 +101,7 @@ func (d *Dir) nextOperator(now time.Time, rand io.Reader) (key nkeys.KeyPair, pu
 	if key, public, err = d.generateKey(ForOperator, OperatorPurpose, rand); err != nil {
 		return nil, "", nil, err
 	}
-	c, by := *d.operator, old
+	c, by := *d.operator, old                                        // normally the old key signs an operator that lists the new key
 	c.Subject, c.SigningKeys = d.SignerKey(), jwt.StringList{public} // an offline root is dropped here, so its seed is not needed
 	if _, inAgent := old.(*signer.Key); inAgent || abandoned != "" { // a hardware token may be lost or broken, so the new key signs
 		c.Subject, c.SigningKeys, c.Tags, by = public, jwt.StringList{d.SignerKey()}, jwt.TagList{replacingTag}, key
@@ -119,7 +119,7 @@ func (d *Dir) pendingOperator() (nkeys.KeyPair, string, error) {
 	if d.operator.Tags.Contains(replacingTag) {
 		candidates = []string{d.operator.Subject}
 	}
-	for _, public := range candidates {
+	for _, public := range candidates { // the first stored key that is not the current signer
 		if public == d.SignerKey() {
 			continue
 		}
@@ -128,8 +128,13 @@ func (d *Dir) pendingOperator() (nkeys.KeyPair, string, error) {
 			continue
 		}
 		if agentKey, inAgent := key.(*signer.Key); inAgent {
-			if a, err := AgentOf(d); err != nil || !slices.Contains(a.record.For, ForOperator) || agentKey.Ready() != nil {
+			a, err := AgentOf(d)
+			if err != nil {
 				return nil, public, err
+			}
+			usable := slices.Contains(a.record.For, ForOperator) && agentKey.Ready() == nil
+			if !usable {
+				return nil, public, nil
 			}
 		}
 		return key, public, err
@@ -157,7 +162,7 @@ func PlanOperator(d *Dir, accounts []*Account) (*signer.Key, error) {
 	if next == nil {
 		return nil, nil
 	}
-	for _, account := range append([]*Account{{Name: d.system.Name, JWT: d.loaded[1], Claims: d.system}}, accounts...) {
+	for _, account := range append([]*Account{{Name: d.system.Name, JWT: d.loaded.system, Claims: d.system}}, accounts...) {
 		if err := a.CheckSize(account.Name, len(account.JWT), len(account.Claims.Revocations)); err != nil {
 			return nil, err
 		}

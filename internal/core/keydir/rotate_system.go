@@ -11,6 +11,8 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
+// A rotation of the system account's signing key has four steps: StageSystem, AdoptSystem, DropSystem and EndSystem.
+
 // The folder for the new system credentials during a rotation, and the new rescue credential in it.
 const (
 	nextCreds  = "creds.next"
@@ -87,7 +89,7 @@ func (d *Dir) StagedCreds(name string) (string, error) {
 	}
 	rel := filepath.Join(nextCreds, name+credsSuffix)
 	if there, err := d.exists(rel); err != nil || !there {
-		return d.Creds("", name)
+		return d.Creds(noSpace, name)
 	}
 	return d.join(rel), nil
 }
@@ -96,8 +98,11 @@ func (d *Dir) StagedCreds(name string) (string, error) {
 func (d *Dir) AdoptSystem() error {
 	var rotation systemRotation
 	begun, err := d.readJSON(systemRotationRel(), &rotation)
-	if !begun || err != nil || d.systemDropped(rotation) {
+	if err != nil || !begun {
 		return err
+	}
+	if d.oldSystemKeysDropped(rotation) { // an earlier run has done this step and the next
+		return nil
 	}
 	for _, name := range rotation.Creds {
 		data, err := d.readFile(filepath.Join(nextCreds, name+credsSuffix))
@@ -108,15 +113,15 @@ func (d *Dir) AdoptSystem() error {
 			return err
 		}
 	}
-	rescue, err := d.readFile(nextRescue)
+	rescue, err := d.readFile(nextRescue) // it is missing if an older release began the rotation
 	if err == nil {
 		_, err = d.write(rescueFile, rescue)
 		err = errors.Join(err, d.remove(formerFile))
 	}
-	if err != nil && !errors.Is(err, ErrNotFound) { // an older release began the rotation
+	if err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	names, err := d.ListCreds("")
+	names, err := d.ListCreds(noSpace)
 	if err != nil {
 		return err
 	}
@@ -134,8 +139,11 @@ func (d *Dir) AdoptSystem() error {
 func (d *Dir) DropSystem(now time.Time) error {
 	var rotation systemRotation
 	begun, err := d.readJSON(systemRotationRel(), &rotation)
-	if !begun || err != nil || d.systemDropped(rotation) {
+	if err != nil || !begun {
 		return err
+	}
+	if d.oldSystemKeysDropped(rotation) {
+		return nil
 	}
 	if !d.system.SigningKeys.Contains(rotation.New) {
 		return errors.New("system account: it does not name the new signing key")
@@ -143,8 +151,8 @@ func (d *Dir) DropSystem(now time.Time) error {
 	return d.signSystem(now, []string{rotation.New})
 }
 
-// systemDropped reports whether the new signing key is the only one.
-func (d *Dir) systemDropped(rotation systemRotation) bool {
+// oldSystemKeysDropped reports whether the new signing key is the only one.
+func (d *Dir) oldSystemKeysDropped(rotation systemRotation) bool {
 	return slices.Equal(d.SystemSigners(), []string{rotation.New})
 }
 

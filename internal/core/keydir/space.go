@@ -24,13 +24,14 @@ type SpaceInfo struct {
 	Settings map[string]string `yaml:"settings,omitempty"` // values of the contract's settings
 	Replicas int               `yaml:"replicas"`           // applies to every stream and bucket; 1 to 5
 	Scoped   []ScopedKey       `yaml:"scoped,omitempty"`   // signing keys with a scope, by name
-	Callout  bool              `yaml:"callout,omitempty"`  // older releases reject this field, which keeps them from signing with the callout's keys
+	Callout  bool              `yaml:"callout,omitempty"`  // it has an auth callout; older releases reject this, and so never sign with its keys
 	Plane    bool              `yaml:"plane,omitempty"`    // only the plane issues credentials to principals; older releases reject this field
-	CutAt    int64             `yaml:"cut_at,omitempty"`   // time of the cutover from an earlier contract, in Unix seconds
+	CutAt    int64             `yaml:"cut_at,omitempty"`   // when the space changed from an earlier contract to its successor, in Unix seconds
 	Limits   Limits            `yaml:"limits,omitempty"`
-	Shares   bool              `yaml:"shares,omitempty"` // the plane limits the messages, and counts them against their senders
+	Shares   bool              `yaml:"shares,omitempty"` // the plane limits how much of a stream one sender may fill
 
-	// LedgerFirst refuses a host credential that cannot be entered in the ledger. It is set when the space gets its plane.
+	// LedgerFirst makes mint refuse a credential that it cannot first enter in the ledger, the plane's record of credentials. It is set when the
+	// space gets its plane.
 	LedgerFirst bool `yaml:"ledger_first,omitempty"`
 
 	// Away is set while the space is migrating: it has moved, or is being moved or restored. It is the reason why the space may not be served,

@@ -22,18 +22,19 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 	if err != nil {
 		return nil, err
 	}
-	listen, written := d.address()
-	ownNames := []string{written, ServerOptions{}.withDefaults(d.SignerKey()).ServerName}
+	listen, configuredName := d.address()
+	defaultName := ServerOptions{}.withDefaults(d.SignerKey()).ServerName
 	var locked error
 	for _, c := range found {
-		s := d.judge(c)
+		runs := d.judge(c)
 		r, name := c.dial(ctx)
-		named := r != nil && name != "" && (name == ownNames[0] || name == ownNames[1])
+		hasOurName := name != "" && (name == configuredName || name == defaultName)
+		identified := runs == certain || runs == likely && hasOurName
 		switch {
-		case r != nil && (s == certain || s == likely && named):
+		case r != nil && identified:
 			r.Stock = true
 			return r, nil
-		case s != ended || named: // named: a server on another machine or in a container, whose process is invisible
+		case runs != ended || hasOurName: // the process of a server on another machine or in a container seems to have ended
 			if locked == nil || r != nil { // a process may have two files; prefer the one with the URL
 				locked = d.lockedError(c, r)
 			}
@@ -43,8 +44,9 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 		return nil, locked
 	}
 	if listen != "" { // a server whose configuration names no pid file
-		if info, err := askServer(ctx, listen); err == nil && info.Name == written {
-			return nil, exit.WithHint(fmt.Errorf("%s: %w: nats-server %s runs on it", d.path, ErrLocked, written), "name it with --server nats://"+listen)
+		if info, err := askServer(ctx, listen); err == nil && info.Name == configuredName {
+			return nil, exit.WithHint(fmt.Errorf("%s: %w: nats-server %s runs on it", d.path, ErrLocked, configuredName),
+				"name it with --server nats://"+listen)
 		}
 	}
 	return nil, nil
@@ -69,7 +71,10 @@ func (d *Dir) lockedError(c processFile, r *Running) error {
 func (c processFile) dial(ctx context.Context) (r *Running, name string) {
 	for _, text := range c.urls {
 		u, err := url.Parse(text)
-		if err != nil || u.Scheme != "nats" && u.Scheme != "tls" || u.Port() == "" {
+		if err != nil || u.Port() == "" {
+			continue
+		}
+		if u.Scheme != "nats" && u.Scheme != "tls" {
 			continue
 		}
 		if info, err := askServer(ctx, u.Host); err == nil && info.ID != "" {
@@ -104,6 +109,7 @@ func (d *Dir) blockStockServer() error {
 	if err == nil && d.judge(c) == ended {
 		return os.Remove(aside)
 	}
+	// The server may be running, so put its pid file back.
 	c.file = pidFile
 	return errors.Join(d.lockedError(c, nil), err, os.Remove(path), files.Rename(aside, path))
 }

@@ -133,7 +133,7 @@ func (d *Dir) judge(c processFile) verdict {
 	if !p.alive {
 		return ended
 	}
-	late := p.known && p.began.After(c.wrote.Add(clockSlack))
+	late := p.known && p.began.After(c.wrote.Add(clockSlack)) // the process started after the file was written
 	switch d.serves(p, c.exe) {
 	case yes:
 		if late {
@@ -167,7 +167,9 @@ func (d *Dir) serves(p process, exe string) answer {
 	switch {
 	case !p.known:
 		return unknown
-	case len(p.args) == 0 || exe != "" && filepath.Base(p.args[0]) != exe:
+	case len(p.args) == 0: // a kernel thread
+		return no
+	case exe != "" && filepath.Base(p.args[0]) != exe: // another program than the one that wrote the file
 		return no
 	}
 	config := configArgument(p.args[1:])

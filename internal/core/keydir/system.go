@@ -48,7 +48,10 @@ func (d *Dir) MergedSystem(serverJWTs []string) (*jwt.AccountClaims, error) {
 // renewedIn returns the claims of a JWT that differs from the system account only by revocations and renewals, and otherwise nil.
 func (d *Dir) renewedIn(token string) *jwt.AccountClaims {
 	other, err := d.decodeAccount(token)
-	if err != nil || token == d.loaded[1] || revisionOf(token) != revisionOf(d.loaded[1]) || !onlyRenewed(d.system, other) {
+	if err != nil || token == d.loaded.system {
+		return nil
+	}
+	if revisionOf(token) != revisionOf(d.loaded.system) || !onlyRenewed(d.system, other) {
 		return nil
 	}
 	return other
@@ -60,10 +63,10 @@ func (d *Dir) SystemAhead(serverJWTs []string) bool {
 	if d.Guest() {
 		return true
 	}
-	own := revisionOf(d.loaded[1])
+	own := revisionOf(d.loaded.system)
 	return slices.ContainsFunc(d.Signed(d.system.Subject, serverJWTs), func(token string) bool {
 		switch tag := revisionOf(token); {
-		case tag == own:
+		case tag == own: // a program such as nsc keeps the revision when it changes the account
 			return lastIssued(token) > d.system.IssuedAt && d.renewedIn(token) == nil
 		case revisionNumber(tag) >= revisionNumber(own):
 			return true
@@ -85,11 +88,14 @@ func (d *Dir) SystemWith(serverJWTs []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	delete(want, position{claim: tags, name: revisionOf(d.loaded[1])})
-	all := append([]string{d.loaded[1]}, d.Signed(c.Subject, serverJWTs)...)
+	delete(want, position{claim: tags, name: revisionOf(d.loaded.system)}) // tokenEntries leaves the revision out too
+	all := append([]string{d.loaded.system}, d.Signed(c.Subject, serverJWTs)...)
 	for _, token := range all {
 		has, err := tokenEntries(token)
-		if err == nil && lastIssued(token) == lastIssued(all...) && revisionOf(token) == revisionOf(d.loaded[1]) && len(has.diff(want)) == 0 {
+		if err != nil || lastIssued(token) < lastIssued(all...) {
+			continue
+		}
+		if revisionOf(token) == revisionOf(d.loaded.system) && len(has.diff(want)) == 0 {
 			return token, nil
 		}
 	}
@@ -98,14 +104,16 @@ func (d *Dir) SystemWith(serverJWTs []string) (string, error) {
 
 // MergeSystem stores the claims of [Dir.MergedSystem], plus the revocations in more. taken lists the changes other than revocations.
 func (d *Dir) MergeSystem(serverJWTs []string, more jwt.RevocationList, now time.Time) (taken []string, err error) {
-	was := d.loaded[1]
+	was := d.loaded.system
 	c, err := d.MergedSystem(serverJWTs)
 	if err != nil {
 		return nil, err
 	}
 	token, err := d.SystemWith(serverJWTs)
-	if added := KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: more}); err == nil && (token == "" || added > 0) {
-		token, err = d.signAccount(c, later(now, max(c.IssuedAt, lastIssued(d.Signed(c.Subject, serverJWTs)...))))
+	added := KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: more})
+	mustSign := token == "" || added > 0
+	if err == nil && mustSign {
+		token, err = d.signAfterServers(c, serverJWTs, now)
 	}
 	if err != nil {
 		return nil, err
@@ -115,6 +123,12 @@ func (d *Dir) MergeSystem(serverJWTs []string, more jwt.RevocationList, now time
 	}
 	taken, err = systemDiff(was, token)
 	return slices.DeleteFunc(taken, func(line string) bool { return strings.HasPrefix(line, revocations) }), errors.Join(err, d.load())
+}
+
+// signAfterServers signs c with a date after its own and after that of each server's JWT.
+func (d *Dir) signAfterServers(c *jwt.AccountClaims, serverJWTs []string, now time.Time) (string, error) {
+	last := max(c.IssuedAt, lastIssued(d.Signed(c.Subject, serverJWTs)...))
+	return d.signAccount(c, later(now, last))
 }
 
 // ReviseSystem calls edit on the claims of [Dir.MergedSystem], and writes them like [Dir.WriteSystem]. The result supersedes all serverJWTs.
@@ -136,7 +150,7 @@ func (d *Dir) WriteSystem(c *jwt.AccountClaims, now time.Time) error {
 }
 
 func (d *Dir) writeSystem(c *jwt.AccountClaims, serverJWTs []string, now time.Time) error {
-	revision := AccountSpec{Held: serverJWTs, Now: now}.nextRevision(&Account{JWT: d.loaded[1]}, slices.Sorted(maps.Keys(c.SigningKeys)))
+	revision := AccountSpec{Held: serverJWTs, Now: now}.nextRevision(&Account{JWT: d.loaded.system}, slices.Sorted(maps.Keys(c.SigningKeys)))
 	c.Tags = slices.DeleteFunc(slices.Clone(c.Tags), func(tag string) bool { return strings.HasPrefix(tag, revisionTag) })
 	c.Tags.Add(revision)
 	token, err := d.signAccount(c, later(now, max(d.system.IssuedAt, c.IssuedAt, lastIssued(serverJWTs...))))
@@ -146,7 +160,7 @@ func (d *Dir) writeSystem(c *jwt.AccountClaims, serverJWTs []string, now time.Ti
 	if _, err := d.write(systemFile, []byte(token)); err != nil {
 		return err
 	}
-	for _, scope := range ScopesByRole(d.system, "") {
+	for _, scope := range ScopesByRole(d.system, "") { // all roles
 		if !c.SigningKeys.Contains(scope.Key) {
 			if err := d.DropSigningKey(scope.Key); err != nil {
 				return err
@@ -158,7 +172,7 @@ func (d *Dir) writeSystem(c *jwt.AccountClaims, serverJWTs []string, now time.Ti
 
 // System returns the system account, as it was when the directory was last read.
 func (d *Dir) System() *Account {
-	return &Account{Name: d.system.Name, Public: d.system.Subject, JWT: d.loaded[1], Claims: d.SystemClaims()}
+	return &Account{Name: d.system.Name, Public: d.system.Subject, JWT: d.loaded.system, Claims: d.SystemClaims()}
 }
 
 // SystemSigner is [Dir.ScopedSigner] for the system account, whose scoped keys are found by their role.

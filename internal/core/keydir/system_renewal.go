@@ -28,7 +28,9 @@ const (
 	// formerFile has the credential that pushed the system account before the current rescue credential was made. A broker that missed that renewal
 	// accepts only the former credential. The file is encoded, so that audit and doctor do not report its expiry.
 	formerFile = "rescue.former"
-	probeFile  = systemFile + ".renewing"
+	probeFile  = systemFile + ".renewing" // written and removed again, to test for disk space
+
+	credsFileSize = 4096 // the disk space to allow for one credential, in bytes
 )
 
 // PushSubjects returns the subjects to which programs push account JWTs.
@@ -56,7 +58,7 @@ func (d *Dir) Rescuers() (all []files.File) {
 
 // mintRescue returns the text of a new rescue credential.
 func mintRescue(by SystemIssuer, o Options) ([]byte, error) {
-	const user = "USER"
+	const user = "USER" // mintLike puts the new user's key in its place, and counts Expires from now
 	c := jwt.NewUserClaims(user)
 	c.Name, c.IssuerAccount, c.Expires = "cotalctl-rescue", by.Account, int64(rescueLifetime.Seconds())
 	c.Pub.Allow.Add("$SYS.REQ.ACCOUNT."+by.Account+".CLAIMS.LOOKUP", "$SYS.REQ.ACCOUNT."+by.Account+".CLAIMS.UPDATE")
@@ -93,7 +95,7 @@ func mintLike(c *jwt.UserClaims, signer nkeys.KeyPair, o Options) ([]byte, error
 // systemUsers returns the claims of the rescue credential and of the files in creds/, by relative path. It skips credentials that the directory
 // cannot have minted: they are unreadable, belong to another account or to a scoped key, or never expire.
 func (d *Dir) systemUsers() map[string]*jwt.UserClaims {
-	names, _ := d.ListCreds("") // a command that needs a missing file reports it
+	names, _ := d.ListCreds(noSpace) // a command that needs a missing file reports it
 	rels := []string{rescueFile}
 	for _, name := range names {
 		rels = append(rels, filepath.Join("creds", name+credsSuffix))
@@ -103,7 +105,11 @@ func (d *Dir) systemUsers() map[string]*jwt.UserClaims {
 		text, _ := d.readFile(rel)
 		token, _ := jwt.ParseDecoratedJWT(text)
 		c := new(jwt.UserClaims)
-		if Payload(token, c) == nil && c.IssuerAccount == d.system.Subject && !c.HasEmptyPermissions() && c.Expires > c.IssuedAt {
+		if Payload(token, c) != nil || c.IssuerAccount != d.system.Subject {
+			continue
+		}
+		scoped := c.HasEmptyPermissions()
+		if !scoped && c.Expires > c.IssuedAt {
 			out[rel] = c
 		}
 	}
@@ -122,14 +128,17 @@ func Widen(d *Dir, profile, subject string) {
 	d.extraPublish = map[string]string{filepath.Join("creds", profile+credsSuffix): subject}
 }
 
+// dueIn reports whether creds/ and the rescue credential must be renewed. A credential is due if it has used half of its lifetime, if system no
+// longer lists its signing key, or if it lacks a permission.
 func (d *Dir) dueIn(system *jwt.AccountClaims, users map[string]*jwt.UserClaims, now time.Time) (creds, rescue bool) {
-	rescue = true
+	rescue = true // if it is missing
 	for rel, c := range users {
 		due := halfUsed(c, now) || !system.SigningKeys.Contains(c.Issuer)
 		if rel == rescueFile {
 			rescue = due || !c.Sub.Allow.Contains(PushSubjects()[0]) // an earlier release's credential cannot subscribe to pushes
 		} else {
-			creds = creds || due || d.extraPublish[rel] != "" && !c.Pub.Allow.Contains(d.extraPublish[rel])
+			lacksSubject := d.extraPublish[rel] != "" && !c.Pub.Allow.Contains(d.extraPublish[rel])
+			creds = creds || due || lacksSubject
 		}
 	}
 	return creds, rescue
@@ -139,36 +148,47 @@ func (d *Dir) dueIn(system *jwt.AccountClaims, users map[string]*jwt.UserClaims,
 // that every copy of the directory can remove the key afterwards. Tags are lower case.
 func expiryTag(key string) string { return "cotalctl-key:" + strings.ToLower(key[:13]) + ":" }
 
-// recordExpiry records that a signing key is needed at least until the given time, and returns until when it is needed.
-func recordExpiry(c *jwt.AccountClaims, key string, until int64) int64 {
-	c.Tags = slices.DeleteFunc(slices.Clone(c.Tags), func(tag string) bool {
+// expiryOf returns until when a signing key is needed, or 0 if c has no such tag for the key.
+func expiryOf(c *jwt.AccountClaims, key string) (until int64) {
+	for _, tag := range c.Tags {
 		text, found := strings.CutPrefix(tag, expiryTag(key))
 		if at, err := strconv.ParseInt(text, 10, 64); found && err == nil {
 			until = max(until, at)
 		}
-		return found
-	})
+	}
+	return until
+}
+
+// recordExpiry records that a signing key is needed at least until the given time.
+func recordExpiry(c *jwt.AccountClaims, key string, until int64) {
+	until = max(until, expiryOf(c, key))
+	removeExpiry(c, key)
 	if until > 0 {
 		c.Tags.Add(expiryTag(key) + strconv.FormatInt(until, 10))
 	}
-	return until
+}
+
+func removeExpiry(c *jwt.AccountClaims, key string) {
+	c.Tags = slices.DeleteFunc(slices.Clone(c.Tags), func(tag string) bool { return strings.HasPrefix(tag, expiryTag(key)) })
 }
 
 // dropExpiredKeys removes the signing keys whose credentials have all expired.
 func dropExpiredKeys(c *jwt.AccountClaims, now time.Time) {
 	for _, key := range plainSigners(c) {
-		if until := recordExpiry(c, key, 0); until > 0 && expired(until, now) {
+		if until := expiryOf(c, key); until > 0 && expired(until, now) {
 			c.SigningKeys.Remove(key)
-			c.Tags.Remove(expiryTag(key) + strconv.FormatInt(until, 10))
+			removeExpiry(c, key)
+		} else {
+			recordExpiry(c, key, until) // leaves one tag for each key, in the order of the keys
 		}
 	}
 }
 
-// joinRenewals adds to c the signing keys that have an expiry in other, and drops the keys that are no longer needed.
+// joinRenewals adds to c the signing keys that have an expiry in other, and if that adds or changes a tag, drops the expired keys.
 func joinRenewals(c, other *jwt.AccountClaims, now time.Time) {
 	had := slices.Clone(c.Tags)
 	for _, key := range plainSigners(other) {
-		if until := recordExpiry(other, key, 0); until > 0 {
+		if until := expiryOf(other, key); until > 0 {
 			c.SigningKeys.Add(key)
 			recordExpiry(c, key, until)
 		}
@@ -199,13 +219,13 @@ func (d *Dir) DraftRenewal(serverJWTs []string, now time.Time, rand io.Reader) (
 	}
 	defer signer.Wipe()
 	r, users, o := &Renewal{Taken: taken, files: map[string][]byte{}}, d.systemUsers(), Options{Now: now, Rand: rand}
-	creds, rescue := d.dueIn(c, users, now)
+	credsDue, rescueDue := d.dueIn(c, users, now)
 	for _, rel := range sorted.Keys(users) {
 		old := users[rel]
-		if c.SigningKeys.Contains(old.Issuer) {
+		if c.SigningKeys.Contains(old.Issuer) { // the old key stays until its credentials have expired
 			recordExpiry(c, old.Issuer, old.Expires)
 		}
-		if creds && rel != rescueFile {
+		if credsDue && rel != rescueFile {
 			old.Pub.Allow.Add(d.extraPublish[rel]) // Add ignores ""
 			recordExpiry(c, signing, now.Unix()+old.Expires-old.IssuedAt)
 			if r.files[rel], err = mintLike(old, signer, o); err != nil {
@@ -213,7 +233,7 @@ func (d *Dir) DraftRenewal(serverJWTs []string, now time.Time, rand io.Reader) (
 			}
 		}
 	}
-	if rescue {
+	if rescueDue {
 		if former := d.Rescuers(); len(former) > 0 {
 			r.files[formerFile], _ = json.Marshal(former[0].Data) // bytes always encode
 		}
@@ -222,19 +242,19 @@ func (d *Dir) DraftRenewal(serverJWTs []string, now time.Time, rand io.Reader) (
 			return nil, err
 		}
 	}
-	if creds || rescue {
+	if credsDue || rescueDue {
 		c.SigningKeys.Add(signing)
 	}
-	if u := d.admittedUser; u != nil {
+	if u := d.admittedUser; u != nil { // a credential for repairs, which a key of its own has signed; see [Admit]
 		c.SigningKeys.Add(u.Issuer)
 		recordExpiry(c, u.Issuer, u.Expires)
 	}
 	dropExpiredKeys(c, now)
-	if r.JWT, err = d.signAccount(c, later(now, max(c.IssuedAt, lastIssued(d.Signed(c.Subject, serverJWTs)...)))); err != nil {
+	if r.JWT, err = d.signAfterServers(c, serverJWTs, now); err != nil {
 		return nil, err
 	}
 	// Test for disk space before the push. Otherwise each attempt on a full disk would add a key to the servers' JWT.
-	_, err = d.write(probeFile, make([]byte, len(r.JWT)+len(r.files)<<12))
+	_, err = d.write(probeFile, make([]byte, len(r.JWT)+len(r.files)*credsFileSize))
 	return r, errors.Join(err, d.remove(probeFile))
 }
 
@@ -244,19 +264,19 @@ func (d *Dir) newestSystem(serverJWTs []string, now time.Time) (c *jwt.AccountCl
 	if c, err = d.MergedSystem(serverJWTs); err != nil {
 		return nil, nil, err
 	}
-	last, revoked := d.Newest(d.System(), serverJWTs, now)
+	onServers, revoked := d.Newest(d.System(), serverJWTs, now)
 	if d.SystemAhead(serverJWTs) {
-		if c, err = d.decodeAccount(last); err != nil {
+		if c, err = d.decodeAccount(onServers); err != nil {
 			return nil, nil, err
 		}
 		KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: revoked})
-	} else if last == "" || byAge(last, d.loaded[1]) < 0 {
+	} else if onServers == "" || oldestFirst(onServers, d.loaded.system) < 0 { // the servers have no JWT, or an older one than the directory
 		return c, nil, nil
 	}
 	if c.SigningKeys == nil {
 		c.SigningKeys = jwt.SigningKeys{}
 	}
-	diff, err = systemDiff(d.loaded[1], last)
+	diff, err = systemDiff(d.loaded.system, onServers)
 	return c, diff, err
 }
 
@@ -280,8 +300,8 @@ func (d *Dir) CommitRenewal(r *Renewal) error {
 			return err
 		}
 	}
-	err = d.EndSystem() // an interrupted rotation starts over, because its staged credentials are old too
-	if err == nil && d.CopiedFrom() == "" {
+	err = d.EndSystem()                     // an interrupted rotation starts over, because its staged credentials are old too
+	if err == nil && d.CopiedFrom() == "" { // in a copied directory, only server.conf names the old location
 		_, _, err = d.WriteServerConfig(d.ConfigOptions())
 	}
 	return errors.Join(err, d.load())
@@ -290,8 +310,12 @@ func (d *Dir) CommitRenewal(r *Renewal) error {
 // withSystemRevocations adds to a JWT of the system account the revocations that the directory has stored since that JWT was signed.
 func (d *Dir) withSystemRevocations(token string) (string, error) {
 	c, err := d.decodeAccount(token)
-	if err != nil || KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: d.system.Revocations}) == 0 {
+	if err != nil {
 		return token, err
+	}
+	added := KeepRevocations(c, map[string]jwt.RevocationList{c.Subject: d.system.Revocations})
+	if added == 0 {
+		return token, nil
 	}
 	return d.signAccount(c, time.Unix(max(c.IssuedAt, d.system.IssuedAt)+1, 0))
 }

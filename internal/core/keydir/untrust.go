@@ -14,12 +14,13 @@ import (
 // untrust removes the keys in s.Untrust from the claims. It refuses keys that the directory needs.
 func (s AccountSpec) untrust(c *jwt.AccountClaims, keys accountKeys) error {
 	for _, key := range s.Untrust {
+		inRotation := s.Rotation != nil && (key == s.Rotation.Old || key == s.Rotation.New)
 		switch {
 		case !nkeys.IsValidPublicAccountKey(key): // do not print it: it may be a seed
 			return fmt.Errorf("account %s: the key to remove is not a public signing key", c.Name)
 		case key == keys.Identity:
 			return fmt.Errorf("account %s: %s is its identity key, which cannot be removed", c.Name, key)
-		case key == keys.Signing, s.Rotation != nil && (key == s.Rotation.Old || key == s.Rotation.New):
+		case key == keys.Signing, inRotation:
 			return exit.WithHint(fmt.Errorf("account %s: %s is the signing key of this directory", c.Name, key), "replace it: cotalctl rotate signing-key")
 		}
 		delete(c.SigningKeys, key)
