@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
@@ -67,7 +68,7 @@ func Describe(i keydir.Issued) string {
 	if i.Expires != credential.Never {
 		until = "until " + time.Unix(i.Expires, 0).UTC().Format(time.RFC3339) + ","
 	}
-	return strings.Join(append(append([]string{i.Profile}, tags...), "of user", i.User+",", until), " ")
+	return strings.Join(append(append([]string{i.Profile + Untagged(i)}, tags...), "of user", i.User+",", until), " ")
 }
 
 // Logins describes credentials for the change log. It marks the newest credential of each listed user as Listed.
@@ -90,4 +91,14 @@ func RevokedListedUsers(s record.Loaded) []string {
 func listedUsers(s record.Loaded) map[string]*keydir.Member {
 	listed, _ := s.Dir.Roster(s.Name)
 	return cmp.Or(listed, &keydir.Roster{}).Users
+}
+
+// Untagged returns the parameters of a credential that has no tags to name its user, as in " (user=bob)". Otherwise it returns "".
+func Untagged(i keydir.Issued) string {
+	id := identityOf(i, []string{"profile", "space"})
+	if len(id.tags) > 0 || len(id.values) == 0 {
+		return ""
+	}
+	pairs := slice.Map(sorted.Keys(id.values), func(name string) string { return name + "=" + textfmt.Printable(id.values[name]) })
+	return " (" + strings.Join(pairs, ", ") + ")"
 }

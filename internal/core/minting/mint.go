@@ -81,7 +81,7 @@ type run struct {
 	profile       *contract.Profile
 	accounts      func() (map[string]*keydir.Account, error) // the space's accounts by public key; read once
 	params        *compile.Input                             // the parameters, once read
-	serverAnswers *sync.Map                                  // the results of [run.serverJWTs], by account
+	serverAnswers *sync.Map                                  // the results of [run.askServers], by account
 
 	version      string // the contract's version, if the space stores the contract
 	policyDigest string // the digest of the applied policy, taken before loading the policy; "" for any other contract
@@ -261,11 +261,11 @@ func (m *run) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.User
 	if m.temporarySeed != nil { // the credential never leaves this process, so it is not recorded
 		return &Minted{Credential: cred, Text: text}, nil
 	}
-	if err := cmp.Or(fitness.CheckConnectSize(cred), m.checkTrusted(issuer)); err != nil {
-		return nil, err
-	}
 	claims, err := cred.Claims()
 	if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(fitness.CheckConnectSize(cred), m.checkServers(claims, issuer.Account(), scope)); err != nil {
 		return nil, err
 	}
 	inbox, err := m.inbox(claims, scope, in)

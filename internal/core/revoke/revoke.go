@@ -153,8 +153,7 @@ func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	if err := condition.FailureAfter(s.Facts(), condition.RevokeByRecord, done); err != nil {
 		return err
 	}
-	left, err := minted.StillValid(s.Dir, s.Name, r.target.unsure) // credentials that may belong to the same user
-	left = slice.Filter(left, func(i keydir.Issued) bool { return !slices.Contains(r.target.users, i.User) })
+	left, err := unrevoked(s, r.target.unsure, r.target) // credentials that may belong to the same user
 	if len(left) > 0 {
 		return exit.Refused(fmt.Errorf("%s, but the profile's tags have changed, and %s may be the same user", done, minted.Describe(left[0])),
 			"if so, revoke these keys too: "+strings.Join(minted.Keys(left), ", "))
@@ -203,17 +202,17 @@ func noteOtherCredentials(s *space.Space, t revokeTarget, records []keydir.Issue
 	}
 	holders := minted.HoldersOf(s.Contract, records)
 	onRecord := slice.Group(records, func(i keydir.Issued) string { return i.User })
-	var others []keydir.Issued
+	var identified []keydir.Issued
 	for _, cred := range t.given {
 		if recorded := onRecord[cred.User]; recorded != nil { // a record also has the user's name
 			cred = recorded[0]
 		}
 		if !holders.Anonymous(cred) {
-			same, unsure := holders.Same(cred)
-			others = slices.Concat(others, same, unsure)
+			identified = append(identified, cred)
 		}
 	}
-	others, err := minted.StillValid(s.Dir, s.Name, slice.Filter(others, func(i keydir.Issued) bool { return !slices.Contains(t.users, i.User) }))
+	same, unsure := holders.Same(identified...)
+	others, err := unrevoked(s, append(same, unsure...), t)
 	if len(others) > 0 {
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: the user has other credentials, which stay valid: %s\n", strings.Join(minted.Keys(others), ", "))
 	}
@@ -267,4 +266,12 @@ func Credentials(s *space.Space, records []keydir.Issued) error {
 		return fmt.Errorf("only these servers refuse the credentials so far: %s; %w", strings.Join(s.Servers.Reached(), ", "), err)
 	}
 	return nil
+}
+
+// unrevoked returns the credentials that are valid, and that the revocation of t leaves valid.
+func unrevoked(s *space.Space, creds []keydir.Issued, t revokeTarget) ([]keydir.Issued, error) {
+	return minted.StillValid(s.Dir, s.Name, slice.Filter(creds, func(i keydir.Issued) bool {
+		_, revoked := slices.BinarySearch(t.users, i.User)
+		return !revoked
+	}))
 }

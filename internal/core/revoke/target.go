@@ -154,12 +154,13 @@ func (r *resolver) byName(name string) (revokeTarget, error) {
 	if err != nil {
 		return revokeTarget{}, err
 	}
-	var unsure []keydir.Issued
-	for _, cred := range slices.Clone(creds) { // the user may have credentials with other tags, and so with another name
-		same, maybe := r.users().Same(cred)
-		creds = append(creds, slice.Filter(same, func(i keydir.Issued) bool { return !r.keyReassigned(i) })...)
-		unsure = append(unsure, maybe...)
+	same, unsure := r.users().Same(creds...) // the user may have credentials with other tags, and so with another name
+	names := slice.Group(creds, func(i keydir.Issued) string { return i.Name })
+	ofOtherUser := func(i keydir.Issued) bool { // two listed users may have the same parameters
+		return minted.IsListed(i) && names[i.Name] == nil || r.keyReassigned(i)
 	}
+	creds = append(creds, slices.DeleteFunc(same, ofOtherUser)...)
+	unsure = slices.DeleteFunc(unsure, ofOtherUser)
 	for _, cred := range creds {
 		if cred.Account == r.space.Dir.SystemAccount() { // skip the check: its signing key may have been replaced, which invalidated it
 			continue

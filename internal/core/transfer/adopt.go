@@ -36,7 +36,7 @@ func Adopt(s *space.Space) (*space.Change, error) {
 		superseded = cmp.Or(superseded, s.Dir.CheckCurrent(a, serverJWTs))
 	}
 	if !errors.Is(superseded, keydir.ErrSuperseded) {
-		return s.AccountChange(space.NewPlan(s.Name), s.Servers.PushAndVerify), superseded
+		return adoption(s, nil, s.Servers.PushAndVerify), superseded
 	}
 	since := s.Env.Now() // becomes the time of the directory's oldest account JWT; later credentials may be unknown
 	var actions []provision.Action
@@ -55,7 +55,18 @@ func Adopt(s *space.Space) (*space.Change, error) {
 		}
 		actions = append(actions, action)
 	}
-	return s.AccountChange(space.NewPlan(s.Name, actions...), func() error { return adopt(s, since, removedKeys) }), nil
+	return adoption(s, actions, func() error { return adopt(s, since, removedKeys) }), nil
+}
+
+// adoption returns a change that also forgets that an earlier run has found the directory superseded. Those servers may be gone.
+func adoption(s *space.Space, actions []provision.Action, apply func() error) *space.Change {
+	return s.AccountChange(space.NewPlan(s.Name, actions...), func() error {
+		err := apply()
+		if err == nil {
+			keydir.SupersededFlag.Set(s.Dir, s.Name, false)
+		}
+		return err
+	})
 }
 
 // adopt raises the revisions last, so that the directory is still superseded after a kill. The servers have dropped removedKeys.
