@@ -27,7 +27,7 @@ type Link struct {
 
 	full       int                 // number of servers that answer lookups; 0 if none or not known
 	noFull     bool                // no server listens for lookups
-	caches     map[string]bool     // whether a server has a cache resolver, by id, as far as its answers have shown that
+	caches     map[string]bool     // the ids of the servers that have answered a push; true for those with a cache resolver
 	signers    map[string][]string // the issuers of the JWTs that were last read, by account
 	patience   time.Duration       // see [Link.wait]
 	latestDate time.Time           // the latest iat that was pushed to servers which refuse an older JWT

@@ -43,8 +43,11 @@ func (l *Link) Push(ctx context.Context, token string) error {
 	if err != nil {
 		return fmt.Errorf("account JWT: %w", err)
 	}
-	if err := l.send(ctx, claims.Subject, token); err != nil || l.Local != nil { // send has read a broker in this process back
+	if err := l.send(ctx, claims.Subject, token); err != nil {
 		return err
+	}
+	if l.Local != nil { // for a broker in this process, send has verified the result
+		return nil
 	}
 	resolversOnly := l.Doctor == nil // this link cannot ask what each server enforces
 	end := time.Now().Add(l.Pusher.Opts.Timeout)
@@ -54,7 +57,7 @@ func (l *Link) Push(ctx context.Context, token string) error {
 			return nil
 		}
 		if resolversOnly && len(v.Stored) < len(l.Servers) { // only its acknowledgement shows that a server is there
-			v.Silent = slices.DeleteFunc(sorted.Keys(l.Servers), func(id string) bool { _, answered := l.caches[id]; return answered })
+			v.Silent = slices.DeleteFunc(sorted.Keys(l.Servers), l.hasAcknowledged)
 		}
 		if err != nil || v.Only(token) {
 			return err
@@ -72,6 +75,12 @@ func (l *Link) Push(ctx context.Context, token string) error {
 			return err
 		}
 	}
+}
+
+// hasAcknowledged reports whether a server has answered a push on this link.
+func (l *Link) hasAcknowledged(id string) bool {
+	_, answered := l.caches[id]
+	return answered
 }
 
 // errNotPushed returns an error that says which servers do not have a JWT.
@@ -127,7 +136,8 @@ func (l *Link) send(ctx context.Context, account, token string) error {
 	return nil
 }
 
-// recordDate remembers the date of a pushed JWT for [Link.Close], unless all servers accept an older JWT after a newer one.
+// recordDate remembers the latest issue time of the pushed JWTs, which can lie some seconds ahead. [Link.Close] waits until that time, because
+// some releases of the server would refuse the next push as older. With other releases, nothing is recorded.
 func (l *Link) recordDate(token string) {
 	versions := []string{l.Pusher.ConnectedServerVersion()}
 	if l.Census != nil {
@@ -142,6 +152,7 @@ func (l *Link) recordDate(token string) {
 	}
 }
 
+// store gives a JWT to the broker in this process, and verifies that the broker has kept it.
 func (l *Link) store(ctx context.Context, account, token string) error {
 	if err := l.Local.PushAccount(ctx, token); err != nil {
 		return err
@@ -153,7 +164,7 @@ func (l *Link) store(ctx context.Context, account, token string) error {
 	return err
 }
 
-// publish sends a claims update, and returns the number of servers that skipped it.
+// publish sends a claims update, notes in l.caches which servers have answered, and returns the number of servers that skipped the update.
 func (l *Link) publish(ctx context.Context, account, token string) (skipped int, err error) {
 	answers := map[string]string{}
 	take := func(body []byte) (bool, error) {

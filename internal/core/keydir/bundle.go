@@ -33,7 +33,8 @@ type Bundle struct {
 	Issued   map[string][]byte `json:"issued"`   // files below issued/NAME
 }
 
-// payloadFile exists only in a bundle. Its name ends in .lock, so that no release copies the file any further.
+// payloadFile is the entry of Bundle.Files that holds the max_payload. It is no lock: the suffix makes [isRecordFile] skip it in every release, so
+// that a later backup does not carry an old value.
 const payloadFile = "max-payload.lock"
 
 // NoteMaxPayload records the max_payload of the servers that a bundle comes from.
@@ -145,6 +146,7 @@ func (d *Dir) readTree(rel string) (map[string][]byte, error) {
 	return out, err
 }
 
+// isRecordFile reports whether a file holds data of the space, and is neither a lock nor a leftover of a write or an editor.
 func isRecordFile(e fs.DirEntry) bool {
 	leftover := isTemp(e.Name()) || source.Junk(e.Name())
 	return e.Type().IsRegular() && !leftover && !strings.HasSuffix(e.Name(), ".lock")
@@ -181,7 +183,8 @@ func (b *Bundle) Check(space string) error {
 	return errors.Join(errs...)
 }
 
-// Unpack calls [UnpackJoined]. Set keep if the directory has the whole space; otherwise the directory must have no part of it.
+// Unpack is the released form of [UnpackJoined]. With keep, the directory has the whole space, and its version wins over the bundle's. Without
+// keep, the directory must have no part of the space.
 func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
 	return UnpackJoined(d, space, b, &Restoring{Keep: keep}, time.Time{})
 }
@@ -280,50 +283,58 @@ func (d *Dir) joinFolder(space string, b *Bundle, directoryWins bool, now time.T
 	return d.remove(gone...)
 }
 
-// unpackAccount signs and writes the winning version of an account, with the revocations and key removals of both versions.
-func (d *Dir) unpackAccount(space, id, token string, directoryWins bool, listedUsers *Roster) error {
-	other := token // after the switch, token is the winning version and other is the losing one
-	had, err := d.Account(space, id)
-	switch {
-	case errors.Is(err, ErrNotFound): // only the bundle has the account
-	case err != nil:
+// unpackAccount writes one account of a bundle. If the directory has the account too, one version wins, and the other adds its revocations and
+// its removals of signing keys.
+func (d *Dir) unpackAccount(space, id, bundled string, directoryWins bool, listedUsers *Roster) error {
+	stored, err := d.Account(space, id)
+	if errors.Is(err, ErrNotFound) {
+		return d.writeJoinedAccount(space, id, nil, bundled, bundled, nil)
+	} else if err != nil {
 		return err
-	case directoryWins:
-		token = had.JWT
-	default:
-		other = had.JWT
 	}
-	c, err := jwt.DecodeAccountClaims(other)
+	winner, loser := bundled, stored.JWT
+	if directoryWins {
+		winner, loser = loser, winner
+	}
+	winnerClaims, err := jwt.DecodeAccountClaims(winner)
 	if err != nil {
 		return err
 	}
-	var missing jwt.RevocationList
-	if had != nil {
-		current, err := jwt.DecodeAccountClaims(token)
-		if err != nil {
+	loserClaims, err := jwt.DecodeAccountClaims(loser)
+	if err != nil {
+		return err
+	}
+	revocations := []jwt.RevocationList{
+		stored.withoutCovered(loserClaims.Revocations, winnerClaims.Revocations),
+		listedUsers.missingRevocations(winnerClaims),
+	}
+	return d.writeJoinedAccount(space, id, stored, winner, loser, revocations)
+}
+
+// writeJoinedAccount signs and stores the JWT winner, with further revocations and without the signing keys that the JWT loser has removed.
+// stored is the account that it replaces, or nil.
+func (d *Dir) writeJoinedAccount(space, id string, stored *Account, winner, loser string, revocations []jwt.RevocationList) error {
+	joined, err := tokenEntries(winner)
+	if err != nil {
+		return err
+	}
+	if err := joined.removeUntrusted(nil, loser); err != nil {
+		return err
+	}
+	for _, list := range revocations {
+		joined.revoke(list)
+	}
+	issued := time.Unix(lastIssued(winner, loser), 0)
+	token, err := d.signEntries(joined.revised(revisionOf(winner)), issued) // the winner's revision stays
+	if err != nil {
+		return err
+	}
+	if stored != nil && stored.JWT != token { // servers may still have the replaced JWT, so remember it
+		if err := d.writeMerged(stored, stored.nextState(nil)); err != nil {
 			return err
 		}
-		c.Revocations = had.withoutCovered(c.Revocations, current.Revocations)
-		missing = listedUsers.missingRevocations(current)
 	}
-	next, err := tokenEntries(token)
-	if err == nil {
-		err = next.removeUntrusted(nil, other)
-	}
-	if err != nil {
-		return err
-	}
-	next.revoke(c.Revocations)
-	next.revoke(missing)
-	if token, err = d.signEntries(next.revised(revisionOf(token)), time.Unix(lastIssued(token, other), 0)); err != nil {
-		return err
-	}
-	if had != nil && had.JWT != token { // servers may still have the replaced JWT, so remember it
-		err = d.writeMerged(had, had.nextState(nil))
-	}
-	if err == nil {
-		_, err = d.write(accountRel(space, id), []byte(token))
-	}
+	_, err = d.write(accountRel(space, id), []byte(token))
 	return err
 }
 

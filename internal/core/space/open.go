@@ -71,25 +71,30 @@ func NewSpace(env *Env, req Request, p Purpose) *Space {
 func Open(env *Env, req Request, p Purpose) (*Space, error) {
 	s := NewSpace(env, req, p)
 	v := &s.Servers
-	running := func() error { return checkSource(env, req) }
-	check := func() error { return s.Check(v.kind) }
-	// Each purpose locks the directory and finds the broker. They differ in which checks follow, and in how many brokers they link.
+	brokerRuns := func() error { return checkSource(env, req) }
+	conditions := func() error { return s.Check(v.kind) }
+	// The steps are:
+	//   - loadRecorded locks the directory, and reads the space's record and contract. Start finds the broker.
+	//   - prepare does both for a space that may not exist yet.
+	//   - conditions applies the table of conditions. It follows Start, because some conditions compare the directory with the servers.
+	//   - CheckAccess logs in as the system user. CheckFitness runs the doctor.
+	//   - link connects the account writer to the first broker, and LinkAll to all brokers of the directory.
 	var steps []func() error
 	switch p {
 	case ToProvision, ToAdopt:
-		steps = []func() error{s.prepare, check}
+		steps = []func() error{s.prepare, conditions}
 	case ToRevoke:
-		steps = []func() error{s.loadRecorded, s.Start, check, v.CheckAccess, v.link, s.checkAccountsDeclared}
+		steps = []func() error{s.loadRecorded, s.Start, conditions, v.CheckAccess, v.link, s.checkAccountsDeclared}
 	case ToRotate:
-		steps = []func() error{s.loadRecorded, s.Start, v.CheckAccess, check, v.LinkAll, s.checkAccountsDeclared}
+		steps = []func() error{s.loadRecorded, s.Start, v.CheckAccess, conditions, v.LinkAll, s.checkAccountsDeclared}
 	case ToReplaceSystem, ToUndoRestore, ToSetUpCallout:
-		steps = []func() error{s.loadRecorded, s.Start, v.CheckAccess, check, v.LinkAll}
+		steps = []func() error{s.loadRecorded, s.Start, v.CheckAccess, conditions, v.LinkAll}
 	case ToMove:
-		steps = []func() error{running, s.loadRecorded, s.Start, v.CheckAccess, v.LinkAll, v.CheckAllReached, check}
+		steps = []func() error{brokerRuns, s.loadRecorded, s.Start, v.CheckAccess, v.LinkAll, v.CheckAllReached, conditions}
 	case toInspect: // the doctor lists the conditions itself
 		steps = []func() error{s.loadRecorded, s.Start}
 	default:
-		steps = []func() error{s.loadRecorded, s.Start, s.CheckFitness, check}
+		steps = []func() error{s.loadRecorded, s.Start, s.CheckFitness, conditions}
 	}
 	if err := target.InTurn(steps...); err != nil {
 		s.Close()
@@ -107,7 +112,7 @@ func (s *Space) Attach() {
 	v.renews = &renewal{env: s.Env, req: s.Request, noWait: v.noWait}
 }
 
-// Start finds the broker, and opens a session with it.
+// Start finds the broker. It also prepares s.session, which connects to the space's accounts when a plan first needs their streams.
 func (s *Space) Start() error {
 	s.Attach()
 	v := &s.Servers
@@ -148,11 +153,17 @@ func CheckRunning(env *Env, req Request) error {
 	return exit.Failed(fmt.Errorf("no broker runs on %s", show.Path(req.Dir)), "start it, or name its servers")
 }
 
-// checkSource is [CheckRunning] for the source of a move. If earlier runs have named servers, its hint leads to them.
+// checkSource fails if no broker runs for the space that is to move. If the directory has servers on record, the error asks for those instead of
+// advising to start a broker, which would be empty.
 func checkSource(env *Env, req Request) error {
-	stopped := CheckRunning(env, req)
-	if d, _ := record.OpenIfMade(req.Dir); stopped != nil && d != nil { // CheckRunning reports a directory that cannot be opened
-		return cmp.Or(condition.Refusal(condition.Facts{Dir: d, Reaches: condition.Nothing}, condition.Move), stopped)
+	noBroker := CheckRunning(env, req)
+	if noBroker == nil {
+		return nil
 	}
-	return stopped
+	d, _ := record.OpenIfMade(req.Dir)
+	if d == nil { // noBroker says why the directory cannot be opened
+		return noBroker
+	}
+	serversOnRecord := condition.Refusal(condition.Facts{Dir: d, Reaches: condition.Nothing}, condition.Move)
+	return cmp.Or(serversOnRecord, noBroker)
 }

@@ -30,7 +30,7 @@ type contents struct {
 
 const (
 	contentsPart = "space.json"
-	maxContents  = 512 << 20 // bytes; each Cotal agent takes about 2,000
+	maxContents  = 512 << 20 // bytes; a principal with its durables takes about 2,000
 )
 
 func streamPart(account string, i int) string { return fmt.Sprintf("streams/%s/%d", account, i) }

@@ -51,7 +51,8 @@ func (i *importer) checkDirectory() (progress *keydir.Restoring, resumed bool, e
 	}
 	if earlier != nil {
 		progress, err = i.resume(*earlier, fresh)
-		return progress, earlier.Stage >= keydir.RestoreStreams, err
+		streamsTouched := earlier.Stage != keydir.RestoreFiles
+		return progress, streamsTouched, err
 	}
 	rec, err := record.Read(s.Request.Dir, s.Name)
 	if err != nil {
@@ -93,7 +94,9 @@ func (i *importer) resume(earlier, fresh keydir.Restoring) (*keydir.Restoring, e
 	case otherBackup:
 		earlier.Backup = fresh.Backup
 		earlier.Done = nil
-		earlier.Stage = min(earlier.Stage, keydir.RestoreStreams)
+		if earlier.Stage == keydir.RestoreProven { // what was verified are the streams of the other backup
+			earlier.Stage = keydir.RestoreStreams
+		}
 	}
 	if earlier.EndCredentials && !fresh.EndCredentials {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the unfinished restore had --end-credentials, so this run ends them")
@@ -183,21 +186,23 @@ func (i *importer) checkAccounts() error {
 	return err
 }
 
-// checkNewest fails if another copy of the directory has changed an account since the version that the restore would keep.
-func (i *importer) checkNewest(id string, c *jwt.AccountClaims, serverJWTs []string) (err error) {
-	s := i.space
-	kept := &keydir.Account{Space: s.Name, Name: c.Name, Public: c.Subject, JWT: i.Bundle.Accounts[id]}
+// checkNewest fails if another copy of the directory has changed an account. Each JWT of the servers must be known to the directory's version of
+// the account, or to the backup's version if that one wins.
+func (i *importer) checkNewest(id string, c *jwt.AccountClaims, serverJWTs []string) error {
+	dir := i.space.Dir
+	unknown := slices.DeleteFunc(slices.Clone(serverJWTs), keydir.BlocksConnections) // a move or restore has pushed those
+	stored, err := dir.Account(i.space.Name, id)
 	if i.progress.Keep {
-		if kept, err = s.Dir.Account(s.Name, id); err != nil {
+		if err != nil {
 			return err
 		}
+		return dir.CheckCurrent(stored, unknown)
 	}
-	// Ignore the JWTs that only block the account, and those that the directory is up to date with.
-	unknownJWTs := slices.DeleteFunc(slices.Clone(serverJWTs), keydir.BlocksConnections)
-	if stored, err := s.Dir.Account(s.Name, id); err == nil {
-		unknownJWTs = slices.DeleteFunc(unknownJWTs, func(token string) bool { return s.Dir.CheckCurrent(stored, []string{token}) == nil })
+	if err == nil {
+		unknown = slices.DeleteFunc(unknown, func(token string) bool { return dir.CheckCurrent(stored, []string{token}) == nil })
 	}
-	return s.Dir.CheckCurrent(kept, unknownJWTs)
+	fromBackup := &keydir.Account{Space: i.space.Name, Name: c.Name, Public: c.Subject, JWT: i.Bundle.Accounts[id]}
+	return dir.CheckCurrent(fromBackup, unknown)
 }
 
 // ErrRestored is returned for a backup that has already been restored here.
@@ -208,17 +213,21 @@ func (i *importer) restoredBefore() bool {
 	if id, err := i.space.Dir.RestoredFrom(i.space.Name); err != nil || id != i.progress.Backup {
 		return false
 	}
-	return eachAccount(i.space, access{subjects: snapshot.Reading()}, func(a *keydir.Account, c *snapshot.Client) error {
-		for _, want := range i.Streams[a.Name] {
-			if want.Settings().Storage == "memory" {
+	complete := true
+	err := eachAccount(i.space, access{subjects: snapshot.Reading()}, func(a *keydir.Account, c *snapshot.Client) error {
+		for _, saved := range i.Streams[a.Name] {
+			if saved.Settings().Storage == "memory" {
 				continue
 			}
-			if got, err := c.Info(i.space.Env.Context, want.Name); err != nil || got.State.LastSeq < want.State.LastSeq {
-				return cmp.Or(err, errHoldsMessages)
+			live, err := c.Info(i.space.Env.Context, saved.Name)
+			if err != nil {
+				return err
 			}
+			complete = complete && live.State.LastSeq >= saved.State.LastSeq
 		}
 		return nil
-	}) == nil
+	})
+	return err == nil && complete
 }
 
 // checkServers fails if the servers cannot read the snapshots, are too few, or lack room. It returns the value for importer.spare.
