@@ -69,7 +69,7 @@ func (u *Users) Same(creds ...keydir.Issued) (same, unsure []keydir.Issued) {
 func (u *Users) match(own identity, g *group) (found []keydir.Issued, certain bool) {
 	other := g.identities[0] // stands for the whole group
 	if other.Profile != own.Profile {
-		return nil, false
+		return u.underFormerProfile(own, g), false
 	}
 	bothNamed := own.Name != "" && other.Name != "" // users of a policy may have equal tags, so their names must agree too
 	if slices.Equal(own.tags, other.tags) {
@@ -87,9 +87,29 @@ func (u *Users) match(own identity, g *group) (found []keydir.Issued, certain bo
 		return g.withValues(own, shared, byName), len(shared) == len(own.tags) && !u.mayHaveOmitted(own, other.tags)
 	}
 	if shared := own.knows(other.tags); len(shared) > 0 {
-		return g.withValues(own, shared, byName), false
+		gotFirstTags := len(own.tags) == 0 && len(shared) == len(other.tags)
+		return g.withValues(own, shared, byName), gotFirstTags && !u.mayHaveOmitted(own, other.tags)
 	}
 	return g.withAnyValue(own), false // a parameter may have been renamed
+}
+
+// underFormerProfile returns the credentials of a group that agree with own, if the contract has lost one of the two profiles. That
+// profile may have been renamed. A policy states its renames, so apply has updated its records.
+func (u *Users) underFormerProfile(own identity, g *group) []keydir.Issued {
+	other := g.identities[0] // stands for the whole group
+	oneIsLost := (u.contract.Profiles[own.Profile] == nil) != (u.contract.Profiles[other.Profile] == nil)
+	if !oneIsLost || u.contract.Policy {
+		return nil
+	}
+	identifying := own.tags
+	if len(identifying) == 0 {
+		identifying = sorted.Keys(own.values)
+	}
+	shared := other.knows(identifying)
+	if bothAnonymous := len(own.values)+len(other.values) == 0; len(shared) > 0 || bothAnonymous {
+		return g.withValues(own, shared, false)
+	}
+	return g.withAnyValue(own) // a parameter may have been renamed too
 }
 
 // Replaced reports whether the index has a credential of the user of i, in the same account.

@@ -11,8 +11,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/minted"
 )
 
-// shop has the profile of all these tests.
+// shop has the profiles of all these tests.
 var shop = &contract.Contract{Profiles: map[string]*contract.Profile{
+	"job": {Name: "job"},
 	"web": {Name: "web", Params: []*contract.Param{{Name: "org"}, {Name: "team", Optional: true}, {Name: "uid"}, {Name: "user"}}},
 }}
 
@@ -61,6 +62,11 @@ func TestSame(t *testing.T) {
 		{"equal tags", cred{tags: ann}, cred{tags: ann}, same},
 		{"another value", cred{tags: ann}, cred{tags: "org:x user:bob"}, answer{}},
 		{"another profile", cred{tags: ann}, cred{tags: ann, profile: "job"}, answer{}},
+		{"a profile that is gone", cred{tags: ann}, cred{tags: ann, profile: "old"}, unsure},
+		{"from a profile that is gone", cred{tags: ann, profile: "old"}, cred{tags: ann}, unsure},
+		{"another user of a profile that is gone", cred{tags: ann}, cred{tags: "org:x user:bob", profile: "old"}, answer{}},
+		{"a profile without parameters that is gone", cred{}, cred{profile: "old"}, unsure},
+		{"a first tag", cred{values: ann, version: "1"}, cred{tags: "user:ann", values: ann, version: "2"}, same},
 		{"another account", cred{tags: ann}, cred{tags: ann, account: "B"}, answer{"same", "same", false}},
 		{"the tag of the contract", cred{tags: ann}, cred{tags: ann + " contract:shop"}, same},
 		{"another credential id", cred{tags: "credential:1 " + ann}, cred{tags: "credential:2 " + ann}, same},
@@ -96,7 +102,6 @@ func TestSameWithAValueInCommon(t *testing.T) {
 	const ann = "org:x user:ann"
 	for name, pair := range map[string][2]cred{
 		"a replaced tag": {{tags: "org:x", values: ann}, {tags: "user:ann"}},
-		"a first tag":    {{values: ann, version: "1"}, {tags: "user:ann", values: ann, version: "2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if verdict(minted.UsersOf(shop, []keydir.Issued{pair[1].record("other")}), pair[0].record("own")) == "" {

@@ -2,6 +2,7 @@ package minted
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,19 +33,50 @@ func holderName(i keydir.Issued) string { return cmp.Or(i.Name, TagOf(i, "princi
 // HolderNames returns the distinct short names of the users of some credentials, sorted.
 func HolderNames(all []keydir.Issued) []string { return sorted.Set(slice.Map(all, holderName)) }
 
-// PrintedName returns the name under which cotalctl users lists a credential of a contract, such as "agent local.alice.UID".
+// PrintedName returns the name under which cotalctl users lists a credential of a contract, such as "agent local.alice.UID". After the profile
+// come the values of the tags, or those of the parameters if the credential has no tags.
 func PrintedName(c *contract.Contract, i keydir.Issued) string {
-	var values []string
-	for _, param := range cmp.Or(c.Profiles[i.Profile], &contract.Profile{}).Params {
-		if value := TagOf(i, param.Name); subject.IsToken(value) && param.Default != contract.DefaultUserKey {
-			values = append(values, value)
-		}
+	id := identityOf(i, []string{"profile", "space"})
+	valueOf := func(name string) string { return TagOf(i, name) }
+	if len(id.tags) == 0 {
+		valueOf = func(name string) string { return id.values[name] }
 	}
+	values := slice.Filter(slice.Map(namingParams(c, id), valueOf), subject.IsToken)
 	return strings.TrimSpace(i.Profile + " " + strings.Join(values, "."))
 }
 
+// namingParams returns the parameters whose values may make up a user's name, in their order. If the contract no longer has the profile, it
+// takes them from the credential.
+func namingParams(c *contract.Contract, id identity) (names []string) {
+	profile := c.Profiles[id.Profile]
+	switch {
+	case profile != nil:
+		for _, param := range profile.Params {
+			if param.Default != contract.DefaultUserKey {
+				names = append(names, param.Name)
+			}
+		}
+	case len(id.tags) == 0:
+		names = sorted.Keys(id.values)
+	default:
+		for _, tag := range tagsWithout(id.Issued, "profile:", "space:", "credential:") {
+			name, _, _ := strings.Cut(tag, ":")
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// namedByProfile reports whether the profile's name finds a credential, because none of its tags is a parameter of that profile.
+func namedByProfile(c *contract.Contract, i keydir.Issued) bool {
+	params := cmp.Or(c.Profiles[i.Profile], &contract.Profile{}).Params
+	return !slices.ContainsFunc(params, func(param *contract.Param) bool {
+		return subject.IsToken(TagOf(i, param.Name)) && param.Default != contract.DefaultUserKey
+	})
+}
+
 // NamesOf returns the names by which a credential of a contract can be found: the printed name, that name without the profile, and the values of
-// single tags. The last name joins all tag values as they were minted, so it still matches after parameters were renamed.
+// single tags. One name joins all tag values as they were minted, so it still matches after parameters were renamed.
 func NamesOf(c *contract.Contract, i keydir.Issued) []string {
 	printed := PrintedName(c, i)
 	_, values, _ := strings.Cut(printed, " ")
@@ -53,7 +85,11 @@ func NamesOf(c *contract.Contract, i keydir.Issued) []string {
 		_, value, _ := strings.Cut(tag, ":")
 		asMinted = append(asMinted, value)
 	}
-	return []string{printed, values, TagOf(i, "principal"), TagOf(i, "actor"), TagOf(i, "uid"), TagOf(i, "endpoint"), strings.Join(asMinted, ".")}
+	names := []string{printed, values, TagOf(i, "principal"), TagOf(i, "actor"), TagOf(i, "uid"), TagOf(i, "endpoint"), strings.Join(asMinted, ".")}
+	if namedByProfile(c, i) {
+		names = append(names, i.Profile)
+	}
+	return names
 }
 
 // Keys returns the distinct user keys of some credentials, sorted.
@@ -63,12 +99,17 @@ func Keys(creds []keydir.Issued) []string {
 
 // Describe names a credential in a plan.
 func Describe(i keydir.Issued) string {
-	tags := tagsWithout(i, "profile:", "space:", "principal:") // the line already shows these
+	tags := tagsWithout(i, "profile:", "space:", "principal:")                // the line already shows these
+	if id := identityOf(i, []string{"profile", "space"}); len(id.tags) == 0 { // only the parameters tell the users apart
+		for _, name := range sorted.Keys(id.values) {
+			tags = append(tags, name+":"+textfmt.Printable(id.values[name]))
+		}
+	}
 	until := "with no expiry,"
 	if i.Expires != credential.Never {
 		until = "until " + time.Unix(i.Expires, 0).UTC().Format(time.RFC3339) + ","
 	}
-	return strings.Join(append(append([]string{i.Profile + Untagged(i)}, tags...), "of user", i.User+",", until), " ")
+	return strings.Join(append(append([]string{i.Profile}, tags...), "of user", i.User+",", until), " ")
 }
 
 // Logins describes credentials for the change log. It marks the newest credential of each listed user as Listed.
@@ -91,14 +132,4 @@ func RevokedListedUsers(s record.Loaded) []string {
 func listedUsers(s record.Loaded) map[string]*keydir.Member {
 	listed, _ := s.Dir.Roster(s.Name)
 	return cmp.Or(listed, &keydir.Roster{}).Users
-}
-
-// Untagged returns the parameters of a credential that has no tags to name its user, as in " (user=bob)". Otherwise it returns "".
-func Untagged(i keydir.Issued) string {
-	id := identityOf(i, []string{"profile", "space"})
-	if len(id.tags) > 0 || len(id.values) == 0 {
-		return ""
-	}
-	pairs := slice.Map(sorted.Keys(id.values), func(name string) string { return name + "=" + textfmt.Printable(id.values[name]) })
-	return " (" + strings.Join(pairs, ", ") + ")"
 }

@@ -1,6 +1,7 @@
 package revoke
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/minted"
@@ -32,15 +35,21 @@ func (r *resolver) contractRecordsOf(name string) ([]keydir.Issued, error) {
 	})
 	lacksEndpoint := func(i keydir.Issued) bool { return minted.TagOf(i, "endpoint") == "" }
 	allOfEndpoint := !slices.ContainsFunc(found, lacksEndpoint)
+	printedName := func(i keydir.Issued) string { return minted.PrintedName(r.space.Contract, i) }
 	switch {
 	case fromPlane && allOfEndpoint:
 		arg := show.Arg(minted.TagOf(found[0], "endpoint"))
 		return nil, exit.Usage(fmt.Errorf("endpoint %s gets its credentials from the plane", arg),
 			"to remove it: cotalctl endpoint remove "+arg+"; to replace its credentials: cotalctl endpoint takeover "+arg)
 	case len(names) > 1:
-		return nil, exit.Usage(fmt.Errorf("%q matches several users: %s", name, strings.Join(names, ", ")), "name one of them")
+		distinct := func(i keydir.Issued) string { return cmp.Or(minted.TagOf(i, "principal"), printedName(i)) }
+		return nil, exit.Usage(fmt.Errorf("%q matches several users: %s", name, strings.Join(sorted.Set(slice.Map(found, distinct)), ", ")),
+			"name one of them")
 	case fromPlane:
 		return nil, exit.Usage(fmt.Errorf("%s gets its credentials from the plane", names[0]), r.otherCommandHint(names[0]))
+	}
+	if users := sorted.Set(slice.Map(found, printedName)); len(users) > 1 && name == found[0].Profile {
+		r.space.Servers.Say(fmt.Sprintf("warning: %s is a profile, so this revokes all of its users: %s", name, apply.Names(users)))
 	}
 	return found, nil
 }

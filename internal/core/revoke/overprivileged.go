@@ -48,7 +48,7 @@ func lockedOut(s *space.Space, all []minted.Overprivileged, set keydir.Revocatio
 	holders := minted.HoldersOf(s.Contract, remaining)
 	for _, cred := range all {
 		if !holders.Replaced(cred.Issued) || holders.Anonymous(cred.Issued) {
-			names = append(names, cred.Name+minted.Untagged(cred.Issued))
+			names = append(names, cred.Name)
 		}
 	}
 	return names

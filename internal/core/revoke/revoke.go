@@ -155,7 +155,7 @@ func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	}
 	left, err := unrevoked(s, r.target.unsure, r.target) // credentials that may belong to the same user
 	if len(left) > 0 {
-		return exit.Refused(fmt.Errorf("%s, but the profile's tags have changed, and %s may be the same user", done, minted.Describe(left[0])),
+		return exit.Refused(fmt.Errorf("%s, but the profile has changed, and %s may be the same user", done, minted.Describe(left[0])),
 			"if so, revoke these keys too: "+strings.Join(minted.Keys(left), ", "))
 	}
 	return err

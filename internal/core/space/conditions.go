@@ -130,12 +130,21 @@ func reachesRecorded(v *Servers) bool {
 	if v.Broker == nil && v.own == nil {
 		return true
 	}
+	missed, err := unreached(v)
+	return err == nil && len(missed) == 0
+}
+
+// unreached returns the recorded addresses at which the command has found no server.
+func unreached(v *Servers) (missed []string, err error) {
 	recorded, err := v.Dir.Servers()
-	return err == nil && !slices.ContainsFunc(recorded, func(k keydir.Server) bool {
+	for _, k := range recorded {
 		mayBeOwn := v.own != nil && k.By != keydir.ByFlag // broker config may have configured the server on the directory
 		reached := v.Set != nil && v.Set.Greets(k.Address)
-		return !mayBeOwn && !reached
-	})
+		if !mayBeOwn && !reached {
+			missed = append(missed, k.Address)
+		}
+	}
+	return missed, err
 }
 
 // reach says which broker the command goes to. A stock server on the directory counts as a single one only if a connection has shown that.

@@ -10,17 +10,20 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/brokers"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
 // link connects the account writer to the first broker (v.Primary). It does not wait for servers that are slow to answer.
@@ -79,6 +82,9 @@ func (v *Servers) config() (brokers.Config, error) {
 		c.Roll.Stated.Clusters = fit.Cluster
 		c.Roll.Stated.Skip = fit.SkipDoctor != "" && !v.needsAllServers
 	}
+	if own := v.Dir.Announced(v.Env.Context); own != nil && wasSeenAt(c.Roll.Seen, own.URL) { // it has no recorded address
+		c.Recorded = append(c.Recorded, own.URL)
+	}
 	c.URLs = strings.Split(v.url, ",")
 	c.Dial = v.linkTo
 	c.Timeout = v.Timeout
@@ -87,6 +93,11 @@ func (v *Servers) config() (brokers.Config, error) {
 		c.Cached = b.greeted.get
 	}
 	return c, err
+}
+
+// wasSeenAt reports whether earlier runs have seen a server at a URL.
+func wasSeenAt(seen []census.Seen, url string) bool {
+	return slices.ContainsFunc(seen, func(k census.Seen) bool { return k.Address == servermemory.Address(url) })
 }
 
 func (r Request) forgetCommand(name string) string {
@@ -200,7 +211,22 @@ func (v *Servers) CheckAllReached() error {
 }
 
 // MissedServers returns why some servers may have been missed, or nil if all are known to have answered.
-func (s *Space) MissedServers() error { return s.Servers.CheckAllReached() }
+func (s *Space) MissedServers() error {
+	v := &s.Servers
+	if err := v.CheckAllReached(); err != nil {
+		return err
+	}
+	takesAccessAway := v.kind == condition.RevokeKey || v.kind == condition.Keys
+	if !takesAccessAway || v.Req.PlanOnly || v.reach() != condition.OwnBroker {
+		return nil
+	}
+	missed, err := unreached(v) // the broker on the directory does not stand in for them
+	if len(missed) == 0 {
+		return err
+	}
+	return exit.Refused(fmt.Errorf("these servers are away, and will not get the change when they return: %s", strings.Join(missed, ", ")),
+		"run it again when they are back; if they are gone for good, run "+v.Req.forgetCommand(missed[0]))
+}
 
 // OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It returns a line for each account that was not
 // pushed to them, and the findings about their issuers (the auth callout and the plane). err says which servers could not be asked, or is
