@@ -39,10 +39,28 @@ func (p person) name() string {
 // drawn is a record with the truth about it.
 type drawn struct {
 	cred
-	key    string
-	of     person
-	tagged []string // the parameters in its tags
-	known  []string // the parameters in its tags or its values
+	key     string
+	of      person
+	tagged  []string // the parameters in its tags
+	known   []string // the parameters in its tags or its values
+	renamed []string // the parameters that it has under their second name
+}
+
+// profileVersion is the profile at one time. Its lists have the first names of the parameters.
+type profileVersion struct{ tags, renamed []string }
+
+// pairs is [person.pairs] with the names that the parameters have in this version.
+func (v profileVersion) pairs(p person, names []string) string {
+	pairs := p.pairs(names)
+	for _, name := range v.renamed {
+		pairs = strings.Replace(pairs, name+":", name+"_id:", 1)
+	}
+	return pairs
+}
+
+// differing returns the parameters that are in only one of the lists.
+func differing(one, other []string) []string {
+	return slice.Filter(params, func(name string) bool { return slices.Contains(one, name) != slices.Contains(other, name) })
 }
 
 func drawPerson(t *rapid.T) person {
@@ -55,14 +73,20 @@ func drawPerson(t *rapid.T) person {
 	return p
 }
 
-// drawVersions draws the tags of each version of the profile. A version adds or removes up to two tags.
-func drawVersions(t *rapid.T, most int) [][]string {
-	param := rapid.SampledFrom(params)
-	tags := sorted.Set(rapid.SliceOfN(param, 0, 4).Draw(t, "tags"))
-	versions := [][]string{tags}
-	for _, changed := range rapid.SliceOfN(rapid.SliceOfN(param, 0, 2), 1, most).Draw(t, "changes") {
-		tags = slice.Filter(params, func(name string) bool { return slices.Contains(tags, name) != slices.Contains(changed, name) })
-		versions = append(versions, tags)
+// drawVersions draws the versions of the profile. Each adds or removes up to two tags, and may rename parameters with their tags. Some
+// profiles never have a tag.
+func drawVersions(t *rapid.T, most int) []profileVersion {
+	tagged := rapid.IntRange(0, 2).Draw(t, "kind of profile") > 0
+	var versions []profileVersion
+	var v profileVersion
+	mostChanges := len(params)
+	for range 1 + rapid.IntRange(1, most).Draw(t, "changes") {
+		if tagged {
+			v.tags = differing(v.tags, rapid.SliceOfN(rapid.SampledFrom(params), 0, mostChanges).Draw(t, "tags"))
+		}
+		v.renamed = differing(v.renamed, rapid.SampledFrom([][]string{nil, nil, {"user"}, {"org", "user"}}).Draw(t, "renamed"))
+		versions = append(versions, v)
+		mostChanges = 2
 	}
 	return versions
 }
@@ -78,9 +102,10 @@ func drawHistory(t *rapid.T) []drawn {
 	one := func(t *rapid.T) drawn {
 		p := rapid.SampledFrom(people).Draw(t, "person")
 		version := rapid.IntRange(0, len(versions)-1).Draw(t, "version")
-		d := drawn{of: p, tagged: p.has(versions[version])}
+		v := versions[version]
+		d := drawn{of: p, tagged: p.has(v.tags), renamed: v.renamed}
 		d.known = d.tagged
-		d.tags = p.pairs(d.tagged) + rapid.SampledFrom([]string{"", " contract:shop"}).Draw(t, "last tag")
+		d.tags = v.pairs(p, d.tagged) + rapid.SampledFrom([]string{"", " contract:shop"}).Draw(t, "last tag")
 		d.account = rapid.SampledFrom([]string{"A", "B"}).Draw(t, "account")
 		if policy && rapid.Bool().Draw(t, "listed") { // apply records neither values nor a version
 			d.name = "listed-" + p.name()
@@ -91,7 +116,7 @@ func drawHistory(t *rapid.T) []drawn {
 			d.name = p.name()
 		}
 		if rapid.Bool().Draw(t, "with values") {
-			d.values = p.pairs(params)
+			d.values = v.pairs(p, params)
 			d.known = p.has(params)
 		}
 		if rapid.Bool().Draw(t, "with version") {
@@ -119,6 +144,22 @@ func (m match) common(one, other []string) []string {
 }
 
 func (m match) onePerson() bool { return maps.Equal(m.own.of, m.other.of) }
+
+// renamed returns the parameters that the two records know under different names.
+func (m match) renamed() []string {
+	return m.common(m.common(m.own.known, m.other.known), differing(m.own.renamed, m.other.renamed))
+}
+
+// differIn reports whether the two people have other values for some of the counted parameters.
+func (m match) differIn(names []string) bool {
+	names = m.common(names, params)
+	return m.own.of.pairs(names) != m.other.of.pairs(names)
+}
+
+// onlyValues reports whether both records have all their parameters, and no tag that counts.
+func (m match) onlyValues() bool {
+	return m.own.values != "" && m.other.values != "" && len(m.common(slices.Concat(m.own.tagged, m.other.tagged), params)) == 0
+}
 
 func matchesIn(t *rapid.T, history []drawn) (matches []match) {
 	records := slice.Map(history, func(d drawn) keydir.Issued { return d.record(d.key) })
@@ -155,7 +196,8 @@ func matchesIn(t *rapid.T, history []drawn) (matches []match) {
 	return matches
 }
 
-// TestSameAgainstTruth draws people, and the credentials that they get while the tags of their profile change.
+// TestSameAgainstTruth draws people, and the credentials that they get while the tags and the parameters of their
+// profile change. [matchesIn] holds Replaced to the verdict "same", so the rules cover it too.
 func TestSameAgainstTruth(t *testing.T) {
 	for _, rule := range []struct {
 		name     string
@@ -169,10 +211,21 @@ func TestSameAgainstTruth(t *testing.T) {
 		{"one person, and the records share only other values", func(m match) bool {
 			return m.onePerson() && len(m.common(m.own.tagged, m.other.known)) == 0 && len(m.common(m.own.known, m.other.known)) > 0
 		}, []string{"same", "unsure"}, []string{"same"}},
+		{"one person, and the records share only renamed values", func(m match) bool {
+			return m.onePerson() && len(m.renamed()) > 0 && slices.Equal(m.renamed(), m.common(m.own.known, m.other.known))
+		}, []string{"same", "unsure"}, []string{"unsure"}},
 		{"the value of a tag differs", func(m match) bool {
-			tags := m.common(m.own.tagged, params)
-			return m.own.of.pairs(tags) != m.other.of.pairs(tags)
+			return m.differIn(m.own.tagged)
 		}, []string{"unsure", "apart"}, []string{"unsure", "apart"}},
+		{"no tags, and a value differs", func(m match) bool {
+			return m.onlyValues() && m.differIn(differing(m.common(m.own.known, m.other.known), m.renamed()))
+		}, []string{"apart"}, []string{"apart"}},
+		{"no tags, and a renamed value differs", func(m match) bool {
+			return m.onlyValues() && m.differIn(m.renamed())
+		}, []string{"unsure", "apart"}, []string{"apart"}},
+		{"no tags, and only one has the optional value", func(m match) bool {
+			return m.onlyValues() && len(m.renamed()) == 0 && !slices.Equal(m.own.known, m.other.known)
+		}, []string{"unsure", "apart"}, []string{"apart"}},
 	} {
 		t.Run(rule.name, func(t *testing.T) {
 			count := map[string]int{}

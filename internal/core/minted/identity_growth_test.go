@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/minted"
 )
@@ -63,6 +64,39 @@ func TestSameIsLinear(t *testing.T) {
 				t.Log(growth)
 				if index[i] > 6*smallIndex[i] || question[i] > 2*smallQuestion[i] {
 					t.Errorf("%s; want at most 6 and 2", growth)
+				}
+			}
+		})
+	}
+}
+
+// TestOneUserIsLinear asks about all credentials of a user who has all records. The sizes are small, because a quadratic answer would
+// fill the memory.
+func TestOneUserIsLinear(t *testing.T) {
+	for name, ask := range map[string]func(*minted.Users, []keydir.Issued) int{
+		"Same": func(users *minted.Users, all []keydir.Issued) int {
+			same, _ := users.Same(all...)
+			return len(same)
+		},
+		"Replaced": func(users *minted.Users, all []keydir.Issued) int { return len(slice.Filter(all, users.Replaced)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			cost := func(size int) [2]float64 {
+				var all []keydir.Issued
+				for n := range size {
+					all = append(all, cred{tags: fmt.Sprint("user:ann credential:", n), values: "user:ann"}.record(fmt.Sprint(n)))
+				}
+				return allocated(func() {
+					if found := ask(minted.UsersOf(shop, all), all); found != size {
+						t.Errorf("found %d credentials, want %d", found, size)
+					}
+				})
+			}
+			small := cost(125)
+			large := cost(500)
+			for i, unit := range []string{"allocations", "bytes"} {
+				if large[i] > 6*small[i] {
+					t.Errorf("%s grow %.2f times for four times the credentials; want at most 6", unit, large[i]/small[i])
 				}
 			}
 		})
