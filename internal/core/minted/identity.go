@@ -72,23 +72,27 @@ func (u *Users) match(own identity, g *group) (found []keydir.Issued, certain bo
 		return u.underFormerProfile(own, g), false
 	}
 	bothNamed := own.Name != "" && other.Name != "" // users of a policy may have equal tags, so their names must agree too
-	if slices.Equal(own.tags, other.tags) {
-		compared := own.tags
-		if len(compared) == 0 && !bothNamed { // only the parameters tell the users apart
-			compared = other.knows(sorted.Keys(own.values))
-		}
-		return g.withValues(own, compared, bothNamed), true
+	ownFields, otherFields := own.fields(), other.fields()
+	if bothNamed {
+		ownFields, otherFields = own.tags, other.tags
 	}
-	if own.Contract != "" && own.Contract == other.Contract { // the tags differ by an optional parameter, and so do the users
+	if slices.Equal(ownFields, otherFields) {
+		return g.withValues(own, ownFields, bothNamed), true
+	}
+	if own.Contract != "" && own.Contract == other.Contract { // the fields differ by an optional parameter, and so do the users
 		return nil, false
 	}
 	byName := bothNamed && IsListed(other.Issued)
-	if shared := other.knows(own.tags); len(shared) > 0 {
-		return g.withValues(own, shared, byName), len(shared) == len(own.tags) && !u.mayHaveOmitted(own, other.tags)
+	if shared := other.knows(ownFields); len(shared) > 0 {
+		return g.withValues(own, shared, byName), len(shared) == len(ownFields) && !u.mayHaveOmitted(own, otherFields)
 	}
-	if shared := own.knows(other.tags); len(shared) > 0 {
-		gotFirstTags := len(own.tags) == 0 && len(shared) == len(other.tags)
-		return g.withValues(own, shared, byName), gotFirstTags && !u.mayHaveOmitted(own, other.tags)
+	if shared := own.knows(otherFields); len(shared) > 0 {
+		return g.withValues(own, shared, byName), false
+	}
+	neitherHasTags := len(own.tags)+len(other.tags) == 0
+	oneLacksValues := len(own.values) == 0 || len(other.values) == 0 // releases before 0.4 did not record the parameters
+	if neitherHasTags && oneLacksValues {
+		return g.withValues(own, nil, false), len(own.values) == 0
 	}
 	return g.withAnyValue(own), false // a parameter may have been renamed
 }
@@ -101,11 +105,7 @@ func (u *Users) underFormerProfile(own identity, g *group) []keydir.Issued {
 	if !oneIsLost || u.contract.Policy {
 		return nil
 	}
-	identifying := own.tags
-	if len(identifying) == 0 {
-		identifying = sorted.Keys(own.values)
-	}
-	shared := other.knows(identifying)
+	shared := other.knows(own.fields())
 	if bothAnonymous := len(own.values)+len(other.values) == 0; len(shared) > 0 || bothAnonymous {
 		return g.withValues(own, shared, false)
 	}

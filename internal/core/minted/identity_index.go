@@ -49,9 +49,26 @@ func (id identity) key() string {
 	return fmt.Sprintf("%q %q %q", id.form(), id.values, ownNames(id.Issued))
 }
 
+// fields returns the names of the values that tell the user from others: its tags, or its parameters if it has no tags.
+func (id identity) fields() []string {
+	if len(id.tags) > 0 {
+		return id.tags
+	}
+	return sorted.Keys(id.values)
+}
+
 // knows returns the tags for which id has a value.
 func (id identity) knows(tags []string) []string {
 	return slice.Filter(tags, func(name string) bool { return id.values[name] != "" })
+}
+
+// namesUnknownTo returns the names under which id has a value, and other has none.
+func (id identity) namesUnknownTo(other identity) []string {
+	return slice.Filter(sorted.Keys(id.values), func(name string) bool { return other.values[name] == "" })
+}
+
+func (id identity) valuesOf(names []string) []string {
+	return slice.Map(names, func(name string) string { return id.values[name] })
 }
 
 // group is the credentials whose identities have the same form, so that the same values can be compared for all of them.
@@ -77,7 +94,7 @@ func (g *group) lookUp(index string, keysOf func(identity) []string, wanted []st
 // withValues returns the credentials that have the values of id for some tags. With byName they must also have a name of id.
 func (g *group) withValues(id identity, tags []string, byName bool) []keydir.Issued {
 	keys := func(of identity, names func(keydir.Issued) []string) []string {
-		values := fmt.Sprintf("%q", slice.Map(tags, func(name string) string { return of.values[name] }))
+		values := fmt.Sprintf("%q", of.valuesOf(tags))
 		if !byName {
 			return []string{values}
 		}
@@ -86,8 +103,15 @@ func (g *group) withValues(id identity, tags []string, byName bool) []keydir.Iss
 	return g.lookUp(fmt.Sprint(tags, byName), func(member identity) []string { return keys(member, ownNames) }, keys(id, matchingNames))
 }
 
-// withAnyValue returns the credentials that share a value with id, under whatever name.
+// withAnyValue returns the credentials that share a value with id. If some have a value of id under another name, that parameter was
+// renamed, and it returns only those.
 func (g *group) withAnyValue(id identity) []keydir.Issued {
+	other := g.identities[0] // stands for the whole group
+	newNames := other.namesUnknownTo(id)
+	renamedValues := func(member identity) []string { return member.valuesOf(newNames) }
+	if found := g.lookUp(fmt.Sprint("renamed", newNames), renamedValues, id.valuesOf(id.namesUnknownTo(other))); len(found) > 0 {
+		return found
+	}
 	values := func(of identity) []string { return sorted.Values(of.values) }
 	return g.lookUp("any", values, values(id))
 }
