@@ -65,7 +65,8 @@ func (u *Users) Same(creds ...keydir.Issued) (same, unsure []keydir.Issued) {
 	return same, unsure
 }
 
-// match returns the credentials of a group that agree with own, and whether they certainly belong to the same user.
+// match returns the credentials of a group that agree with own, and whether they certainly belong to the same user. It compares their fields:
+// the tags, or the parameters of a user without tags.
 func (u *Users) match(own identity, g *group) (found []keydir.Issued, certain bool) {
 	other := g.identities[0] // stands for the whole group
 	if other.Profile != own.Profile {
@@ -82,9 +83,17 @@ func (u *Users) match(own identity, g *group) (found []keydir.Issued, certain bo
 	if own.Contract != "" && own.Contract == other.Contract { // the fields differ by an optional parameter, and so do the users
 		return nil, false
 	}
-	byName := bothNamed && IsListed(other.Issued)
+	return u.matchAcrossVersions(own, ownFields, g, otherFields)
+}
+
+// matchAcrossVersions is [Users.match] for a profile whose fields have changed. It compares the values that both records have. A match is
+// certain only if that covers every field of own, because two users may differ in any one of them.
+func (u *Users) matchAcrossVersions(own identity, ownFields []string, g *group, otherFields []string) (found []keydir.Issued, certain bool) {
+	other := g.identities[0]
+	byName := own.Name != "" && IsListed(other.Issued)
 	if shared := other.knows(ownFields); len(shared) > 0 {
-		return g.withValues(own, shared, byName), len(shared) == len(ownFields) && !u.mayHaveOmitted(own, otherFields)
+		coversOwn := len(shared) == len(ownFields)
+		return g.withValues(own, shared, byName), coversOwn && !u.mayHaveOmitted(own, otherFields)
 	}
 	if shared := own.knows(otherFields); len(shared) > 0 {
 		return g.withValues(own, shared, byName), false
@@ -92,7 +101,8 @@ func (u *Users) match(own identity, g *group) (found []keydir.Issued, certain bo
 	neitherHasTags := len(own.tags)+len(other.tags) == 0
 	oneLacksValues := len(own.values) == 0 || len(other.values) == 0 // releases before 0.4 did not record the parameters
 	if neitherHasTags && oneLacksValues {
-		return g.withValues(own, nil, false), len(own.values) == 0
+		ownIsWholeProfile := len(own.values) == 0 // nothing narrows own to one user
+		return g.withValues(own, nil, false), ownIsWholeProfile
 	}
 	return g.withAnyValue(own), false // a parameter may have been renamed
 }
@@ -137,6 +147,7 @@ func (u *Users) Anonymous(i keydir.Issued) bool {
 }
 
 // IsListed reports whether apply has issued a credential for a user that a policy lists. Such a user keeps its name when its values change.
+// Only mint records the parameters, because those of a listed user stand in the policy.
 func IsListed(i keydir.Issued) bool { return i.Name != "" && i.Values == nil }
 
 // tagsWithout returns a credential's tags without the contract's tag and those with the given prefixes.
