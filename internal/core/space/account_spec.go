@@ -76,7 +76,8 @@ func (b *SpecBuilder) Spec(name string) Spec {
 		Claims: claims}}
 }
 
-// editClaims applies the edit to the claims of an account. Unless keep is set, it also adds what the contract and the record declare.
+// editClaims applies the edit to the claims of an account, and adds the logins, limits, exports, imports and scoped keys that the contract and
+// the record declare. With keep it adds none of these: it only renews the imports, or else sets the one scoped key that onlyScoped names.
 func (b *SpecBuilder) editClaims(name string, keep bool, claims *jwt.AccountClaims) error {
 	claims.SigningKeys.Remove(b.edit.Dropped...)
 	for _, i := range b.edit.Revoked {

@@ -29,8 +29,8 @@ type Change struct {
 // restores what the contract declares counts as drift, and --plan then fails.
 func (c *Change) Drive(flags apply.Flags, repairs bool, show func() error) (err error) {
 	c.Assessed = cmp.Or(c.Assessed, apply.NewPlan(c.Plan.Space, ""))
-	c.Assessed.NameHarms() // gives each harmful effect the word that identifies it
-	whole := *c.Assessed   // the effects, and then one item for each action; rollout decides on both together
+	c.Assessed.NameHarms()  // gives each harmful effect the word that identifies it
+	combined := *c.Assessed // the effects, and then one item for each action; rollout decides on both together
 	for _, a := range c.Plan.Actions {
 		step := apply.Item{Mark: apply.Look, Kind: a.Kind, Name: a.Name, Effect: apply.Change}
 		switch {
@@ -41,13 +41,13 @@ func (c *Change) Drive(flags apply.Flags, repairs bool, show func() error) (err 
 		case repairs && a.Repairs():
 			step.Effect = apply.Repair
 		}
-		whole.Items = append(whole.Items, step)
+		combined.Items = append(combined.Items, step)
 	}
 	flags.Yes = true   // ask no question
 	flags.Whole = true // the change cannot stop between phases
-	change := rollout.Change{Plan: &whole, Execute: c.Apply}
+	change := rollout.Change{Plan: &combined, Execute: c.Apply}
 	change.Show = func(v apply.Verdict) error {
-		if willApply := v.Through > 0; willApply {
+		if willApply := v.Through > 0; willApply { // Through is the last phase that runs
 			return nil
 		}
 		return cmp.Or(show(), c.refusal(v))

@@ -15,19 +15,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Facts returns the evidence about the space's conditions, as far as the command has it by now.
+// Facts returns the evidence about the space's conditions, as far as the command has it by now. The space's record is given with the contract
+// that the command asks for, and with its number of replicas if that is lower, so that a condition does not stop the command that ends it.
 func (s *Space) Facts() condition.Facts {
 	v := &s.Servers
 	f := condition.Facts{Dir: s.Dir, Now: s.Env.Now(), PlanOnly: s.Request.PlanOnly, Resumes: s.Request.Away, Reaches: v.reach(),
 		InSync: v.inSync, Compared: v.compared,
 		Superseded: v.Result.Superseded, Serving: func() bool { return s.Dir.Serving(s.Env.Context) != nil }}
 	if rec := s.Recorded; rec.Contract != "" {
-		if s.Info.Contract != "" { // the command may end a condition by what it asks for
+		if s.Info.Contract != "" {
 			rec.Contract = s.Info.Contract
 			rec.Replicas = min(rec.Replicas, s.Info.Replicas)
 		}
 		f.Spaces = []record.Record{rec}
-	} else if s.Name == "" {
+	} else if s.Name == "" { // the command works on the whole directory
 		f.Spaces = condition.OfDirectory(s.Dir, f.Now).Spaces
 	}
 	return f
@@ -52,8 +53,10 @@ func (s *Space) Conditions(kind condition.Kind) (warnings condition.Set, err err
 		return nil, err
 	}
 	var superseded error
-	if condition.RuleOf(condition.Superseded, kind) == condition.Refuse {
-		if superseded = s.CompareRevisions(kind == condition.ReplaceSystem); superseded != nil && !errors.Is(superseded, keydir.ErrSuperseded) {
+	if condition.RuleOf(condition.Superseded, kind) == condition.Refuse { // ask the servers only if their answer can stop the command
+		allSpaces := kind == condition.ReplaceSystem
+		superseded = s.CompareRevisions(allSpaces)
+		if superseded != nil && !errors.Is(superseded, keydir.ErrSuperseded) { // the comparison itself has failed
 			return nil, superseded
 		}
 	}
@@ -78,6 +81,7 @@ func (s *Space) warnUnrepaired() {
 
 // CompareRevisions fails with [keydir.ErrSuperseded] if another copy of the directory has changed an account of the space on the servers.
 // With allSpaces it compares the accounts of the whole directory. It skips damaged accounts, which the plan reports if it needs them.
+// It also notes for [Space.Facts] whether the servers have all that the directory's accounts say.
 func (s *Space) CompareRevisions(allSpaces bool) error {
 	if s.Recorded.Contract == "" || s.Recorded.Away != "" { // the servers have the JWTs that block a migrating space
 		return nil
@@ -88,7 +92,7 @@ func (s *Space) CompareRevisions(allSpaces bool) error {
 	}
 	all, _ := read()
 	var superseded error
-	inSync := keydir.NotPushedFlag.IsSet(s.Dir, s.Name) // only that condition asks
+	inSync := keydir.NotPushedFlag.IsSet(s.Dir, s.Name) // it matters only while a change is flagged as not pushed
 	for _, a := range all {
 		onServers, err := s.Servers.JWTsOf(a.Public)
 		if err != nil {
@@ -108,7 +112,8 @@ func differs(a *keydir.Account, serverJWT string) bool {
 	return err != nil || len(diff) > 0
 }
 
-// noteComparison leaves the result of a comparison with running servers to later commands, which may ask no server.
+// noteComparison stores in the space's flag whether the directory is superseded, for later commands that ask no server. A comparison counts
+// only with servers outside this process, and one that has found nothing counts only if [reachesRecorded] holds.
 func (v *Servers) noteComparison(superseded error) {
 	v.compared = v.External() && (superseded != nil || reachesRecorded(v))
 	if v.compared && !v.Req.PlanOnly && v.space != "" {
@@ -134,11 +139,12 @@ func reachesRecorded(v *Servers) bool {
 	return err == nil && len(missed) == 0
 }
 
-// unreached returns the recorded addresses at which the command has found no server.
+// unreached returns the recorded addresses at which the command has found no server. If the command uses the broker that runs on the
+// directory, only addresses from --server count, because an address from "broker config" may be that broker's own.
 func unreached(v *Servers) (missed []string, err error) {
 	recorded, err := v.Dir.Servers()
 	for _, k := range recorded {
-		mayBeOwn := v.own != nil && k.By != keydir.ByFlag // broker config may have configured the server on the directory
+		mayBeOwn := v.own != nil && k.By != keydir.ByFlag
 		reached := v.Set != nil && v.Set.Greets(k.Address)
 		if !mayBeOwn && !reached {
 			missed = append(missed, k.Address)
@@ -147,7 +153,8 @@ func unreached(v *Servers) (missed []string, err error) {
 	return missed, err
 }
 
-// reach says which broker the command goes to. A stock server on the directory counts as a single one only if a connection has shown that.
+// reach says which broker the command goes to. The server that runs on the directory is OwnBroker only if it is not in a cluster. A stock
+// nats-server may be in one, so it counts as AsAsked until a connection has shown that it is not.
 func (v *Servers) reach() condition.Reach {
 	switch {
 	case v.Dialer == nil || v.Req.Offline || v.Req.Server != "":

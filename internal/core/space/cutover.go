@@ -20,7 +20,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
-// cutAt checks a change of contract, and returns the time in Unix seconds of the space's cutover (its switch to another contract), or 0.
+// cutAt returns the time in Unix seconds of the space's cutover (its switch to another contract): now if --cut-from asks for one that is not
+// made yet, and otherwise the recorded time or 0. It refuses a cutover that is not possible. Without one, [wantedSpace.sameContract] decides.
 func (s wantedSpace) cutAt(old record.Record) (int64, error) {
 	from, cut := s.Request.CutFrom, s.Contract.Cutover
 	switch {

@@ -36,7 +36,7 @@ type Dialer struct {
 	url       string
 	opts      []nats.Option
 	Timeout   time.Duration
-	renews    *renewal          // set if the command has opened a space, and so may have the directory's lock
+	renews    *renewal          // how the dialer of a [Space] renews the system credentials; nil in any other dialer
 	fitIDs    []string          // ids of the servers that passed the doctor; nil if the doctor did not run
 	connected map[string]string // names of the servers connected to so far, by id
 	clustered bool              // one of the connected servers is in a cluster
@@ -47,6 +47,9 @@ func NewDialer(env *Env, s record.Loaded, req Request) *Dialer {
 	return &Dialer{Env: env, Dir: s.Dir, contract: s.Contract, topology: s.Topology, space: s.Name, url: req.Server, opts: req.Options,
 		Timeout: req.Timeout}
 }
+
+// belongsToSpace reports whether [Space.Attach] has made the dialer. A mint and a service, for example, dial without a Space.
+func (d *Dialer) belongsToSpace() bool { return d.renews != nil }
 
 // at returns a dialer for another URL, which the doctor need not have examined.
 func (d *Dialer) at(url string) *Dialer {

@@ -65,9 +65,9 @@ func (d *Dialer) Fit(r FitRequest, accountKeys map[string]string) (*Fitness, err
 	if err != nil {
 		return nil, err
 	}
-	f := *found
+	f := *found // a copy, because other spaces of the batch share the result
 	f.dialer = d
-	if f.survey == nil {
+	if skipped := f.survey == nil; skipped {
 		return &f, nil
 	}
 	d.fitIDs = serverIDs(f.servers)
@@ -103,7 +103,7 @@ func (d *Dialer) AskDoctor(r FitRequest, accountKeys map[string]string) (*Fitnes
 		return nil, err
 	}
 	var health *doctor.HealthOptions
-	if accountKeys != nil {
+	if checksHealth := accountKeys != nil; checksHealth { // the doctor's credential may first need the permission for HEALTHZ
 		RenewDoctor(d.Env, Request{Dir: d.Dir.Path(), Server: d.url, Options: d.opts, Timeout: d.Timeout}, d.contract)
 		health = &doctor.HealthOptions{}
 		if d.Env.batch == nil { // a batch asks once, for all its spaces
@@ -130,7 +130,7 @@ func (d *Dialer) AskDoctor(r FitRequest, accountKeys map[string]string) (*Fitnes
 		return nil, err
 	}
 	f.servers, d.fitIDs = report.Servers, serverIDs(report.Servers)
-	if d.renews == nil { // the command is a mint; the other commands check resolver_pinned_accounts after their push
+	if !d.belongsToSpace() { // the command is a mint; a command with a Space checks resolver_pinned_accounts after its push
 		return f, d.checkPinned(nc)
 	}
 	return f, nil
@@ -210,12 +210,12 @@ func Consult(env *Env, nc *nats.Conn, o doctor.Options) (*survey, error) {
 		defer cancel()
 		return Gather(ctx, nc, o)
 	}
-	counted := func(s *doctor.Snapshot) bool {
-		namesAccounts := o.Health != nil && len(o.Health.Accounts) > 0 // elections in other accounts are not waited for
+	enough := func(s *doctor.Snapshot) bool {
+		namesAccounts := o.Health != nil && len(o.Health.Accounts) > 0 // otherwise an election may be in any account, and is not awaited
 		electing := namesAccounts && s.Health.Settling()
 		return !electing && doctor.Judge(s, doctor.Floors{}, expect).Complete
 	}
-	snapshot, err := GatherSettled(env.Context, nc, o, round, counted)
+	snapshot, err := GatherSettled(env.Context, nc, o, round, enough)
 	if err != nil {
 		return nil, connect.Explained("gather", err)
 	}
@@ -242,7 +242,7 @@ func (d *Dialer) Doctor(otherwise string) (*nats.Conn, error) {
 	return d.SystemCreds(path)
 }
 
-// refuseUnfit prints the checks that did not pass, and returns an error if any of them is in [GateChecks].
+// refuseUnfit prints the [GateChecks] that did not pass, and then returns an error for them. Other failed checks are only printed, as warnings.
 func (e *Env) refuseUnfit(report *doctor.Report) error {
 	gate, rest := *report, *report
 	gate.Checks, rest.Checks = []doctor.Result{}, []doctor.Result{}
@@ -254,8 +254,8 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 			rest.Checks = append(rest.Checks, c)
 		}
 	}
-	code, all := gate.ExitCode(), len(gate.Checks)
-	countsServers := func(c doctor.Result) bool { return c.ID == GateChecks[0] }
+	code, total := gate.ExitCode(), len(gate.Checks)
+	countsServers := func(c doctor.Result) bool { return c.ID == GateChecks[0] } // D001: all servers have answered
 	if code == exit.CodeClean && !slices.ContainsFunc(gate.Checks, countsServers) {
 		return exit.Failed(errors.New("cannot tell whether the servers meet the requirements: no check counted them"), "")
 	}
@@ -268,10 +268,10 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 	case exit.CodeClean:
 		return nil
 	case exit.CodeFindings:
-		return exit.Refused(fmt.Errorf("the servers do not meet the requirements: %d of %d checks failed, and nothing was written", n, all), hint)
+		return exit.Refused(fmt.Errorf("the servers do not meet the requirements: %d of %d checks failed, and nothing was written", n, total), hint)
 	}
 	return exit.Failed(fmt.Errorf("cannot tell whether the servers meet the requirements: %d of %d checks could not run, and nothing was written",
-		gate.Count(doctor.Skip), all), hint)
+		gate.Count(doctor.Skip), total), hint)
 }
 
 // printChecks prints a report's checks under a title, if the report has any checks.

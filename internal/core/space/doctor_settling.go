@@ -31,14 +31,15 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 	const shortTimeout = doctor.DefaultTimeout
 	limit := retry.Limit(ctx, o.Timeout)
 	deadline := time.Now().Add(limit)
-	done := func() {}
-	defer func() { done() }()
+	endNotice := func() {} // ends the notice that the command is waiting, once announce has begun it
+	defer func() { endNotice() }()
 	announce := sync.OnceFunc(func() {
-		done = retry.Announce(ctx, awaitedCluster, limit.Round(time.Second))
+		endNotice = retry.Announce(ctx, awaitedCluster, limit.Round(time.Second))
 	})
-	// repeat gathers until the cluster has settled or the time is up. A quick poll is never repeated with a longer timeout.
+	// repeat gathers until the cluster has settled or waiting must stop. A round may be repeated at once for two other reasons: with a
+	// longer timeout if it asked for health and timed out (never a quick poll), and with the probes if it ran without them.
 	repeat := func(o doctor.Options, quickPoll bool) (*doctor.Snapshot, error) {
-		next := o
+		next := o                       // the options of the next round
 		var unfinished *doctor.Snapshot // of a round that timed out, and is being repeated with a longer timeout
 		for {
 			began := time.Now()
@@ -47,7 +48,7 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 				return nil, err
 			}
 			took := time.Since(began)
-			if unfinished != nil && len(s.Varz.Answers) == 0 { // a server is still busy with the previous round, searching for a lost account
+			if unfinished != nil && len(s.Varz.Answers) == 0 { // a server still searches for a lost account of the round that timed out
 				return unfinished, nil
 			}
 			longer := min(busyWait, time.Until(deadline))
@@ -59,16 +60,16 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 			state := stateOf(s, o.Servers)
 			unsure := quickPoll && state == clusterElecting && took >= shortTimeout // the round timed out, so it may lack a leader's answer
 			outOfTime := time.Until(deadline) < settlePause+took
-			last := unsure || outOfTime || enough(s)
+			stopWaiting := unsure || outOfTime || enough(s)
 			lacksProbes := next.Active != o.Active && s.Interrupted == ""
 			switch {
-			case last && lacksProbes:
+			case stopWaiting && lacksProbes: // one last round, with the probes
 				return gather(o)
 			case state == clusterSettled && lacksProbes: // repeat the round with the probes; a new election may begin meanwhile
 				next.Active = o.Active
 				unfinished = nil
 				continue
-			case last || state == clusterSettled:
+			case stopWaiting || state == clusterSettled:
 				return s, nil
 			}
 			next.Active = nil

@@ -63,7 +63,8 @@ func refreshCopies(v *Servers) error {
 var ErrPinned = errors.New("its resolver_pinned_accounts lacks")
 
 // checkPinned fails with [ErrPinned] if an external operator's servers refuse the users of one of the space's accounts. A server reveals
-// resolver_pinned_accounts only by its count of the logins that this setting has refused. nc is a connection of the doctor role, or nil.
+// resolver_pinned_accounts only by its count of the logins that this setting has refused. So checkPinned tries a login to each account, and
+// reads that count if one is refused. nc is a connection of the doctor role; if it is nil, nothing is checked.
 func (d *Dialer) checkPinned(nc *nats.Conn) error {
 	if nc == nil || !d.Dir.Guest() {
 		return nil
@@ -120,17 +121,18 @@ func refusesUser(d *Dialer, key signingKey) bool {
 	})
 }
 
-// ExplainRefusedLogin explains why the servers refuse a directory's system credential. It returns other errors as they are.
+// ExplainRefusedLogin explains why the servers refuse a directory's system credential: they belong to another deployment, they have an earlier
+// system account, or a push under an external operator has removed the directory's key. It returns other errors as they are.
 func ExplainRefusedLogin(d *keydir.Dir, urls string, err error) error {
 	if d == nil || !errors.Is(connect.Cause(err), nats.ErrAuthorization) {
 		return err
 	}
 	ownOperator := !d.Guest()
-	own, foreignServer := ownServers(d, urls)
-	canTell := own != "" || ownOperator // an external operator's servers may just not be on record yet
+	recorded, foreignServer := ownServers(d, urls)
+	canTell := recorded != "" || ownOperator // an external operator's servers may just not be on record yet
 	if foreignServer && canTell {
 		return exit.Failed(cmp.Or(errors.Unwrap(err), err), "it seems to belong to another deployment, so check --server and --dir; the servers of "+
-			show.Path(d.Path())+" are "+cmp.Or(own, "not on record"))
+			show.Path(d.Path())+" are "+cmp.Or(recorded, "not on record"))
 	}
 	if ownOperator {
 		return exit.Failed(cmp.Or(errors.Unwrap(err), err), "check that this address does not lead to another deployment; a server of this one may "+

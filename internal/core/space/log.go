@@ -16,13 +16,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Logged calls do, which carries out a plan, and adds the change to the log of the space. A revocation writes its own entry.
+// Logged calls do, which carries out a plan, and adds the change to the log of the space, even if do fails. It compares the valid credentials
+// and the applied policy before and after, to log what the change did to them. A revocation writes its own entry.
 func Logged(s *Space, plan *provision.Plan, do func() error) error {
 	isNew := s.Recorded.Contract == ""
-	var before []keydir.Issued // the valid credentials; those that are invalid afterwards are logged as ended
+	var validBefore []keydir.Issued
 	hasCredentials := !isNew && s.Dir != nil
 	if hasCredentials && slices.ContainsFunc(plan.Actions, mayRevokeLogins) {
-		before = minted.Valid(s.Loaded, s.Env.Now())
+		validBefore = minted.Valid(s.Loaded, s.Env.Now())
 	}
 	state := target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}
 	oldPolicy, _ := state.AppliedText() // the log must not fail a change
@@ -32,9 +33,9 @@ func Logged(s *Space, plan *provision.Plan, do func() error) error {
 	}
 	entry := changeEntry(s.Env, plan, err)
 	entry.Reached = s.Servers.Reached()
-	if after, readErr := minted.StillValid(s.Dir, s.Name, before); readErr == nil && len(after) < len(before) {
-		left := slice.Group(after, minted.ID)
-		entry.Ended = minted.Logins(s.Loaded, slice.Filter(before, func(i keydir.Issued) bool { return left[minted.ID(i)] == nil }))
+	if validAfter, readErr := minted.StillValid(s.Dir, s.Name, validBefore); readErr == nil && len(validAfter) < len(validBefore) {
+		stillValid := slice.Group(validAfter, minted.ID)
+		entry.Ended = minted.Logins(s.Loaded, slice.Filter(validBefore, func(i keydir.Issued) bool { return stillValid[minted.ID(i)] == nil }))
 	}
 	if plan.Space == "" { // the plan changes the operator or the system account
 		logEverywhere(s.Env, s.Dir, entry)
@@ -44,14 +45,14 @@ func Logged(s *Space, plan *provision.Plan, do func() error) error {
 	if readErr != nil || rec.Contract == "" { // the change has not created the space
 		return err
 	}
-	text, _ := state.AppliedText()
+	newPolicy, _ := state.AppliedText()
 	switch {
 	case !record.ManagedByApply(rec):
 		entry.Contract = record.ContractID(rec)
 		// First says that no credential is older than this entry. A restored space is new too, but has credentials.
 		entry.First = isNew && len(minted.Valid(s.Loaded, s.Env.Now())) == 0
-	case isNew || !bytes.Equal(text, oldPolicy): // apply logs its own changes, so this policy has come from a backup
-		entry.Policy = changelog.Text(text)
+	case isNew || !bytes.Equal(newPolicy, oldPolicy): // apply logs its own changes, so this policy has come from a backup
+		entry.Policy = changelog.Text(newPolicy)
 		entry.Barred = minted.RevokedListedUsers(s.Loaded) // the listed users who were revoked by hand
 	}
 	changelog.Warn(s.Env.Notes, changelog.Append(record.Folder(s.Dir, s.Name), s.Env.Now(), entry))
@@ -72,7 +73,7 @@ func changeEntry(env *Env, plan *provision.Plan, failure error) changelog.Entry 
 		if a.Kind == provision.KindKV || a.Kind == provision.KindStream {
 			item.Kind, item.Name = apply.StoreName(a.Name)
 		}
-		if item.Mark == "" {
+		if item.Mark == "" { // only creations, deletions and updates are logged
 			continue
 		}
 		if a.Action != provision.Update || len(a.Diff) == 0 {

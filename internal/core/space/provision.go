@@ -11,7 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Provision plans the changes that make the space's accounts and their resources match the contract.
+// Provision plans the changes that make the space's accounts and their resources match the contract. Without --plan, the planning itself may
+// write and push the accounts, if the servers would otherwise reject the credentials that inspect the streams; see [AccountPlan.CatchUp].
 func Provision(s *Space) (*Change, error) {
 	accountPlan, err := PlanAccounts(s, AccountEdit{})
 	if err != nil {
@@ -21,12 +22,11 @@ func Provision(s *Space) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	assessed := apply.NewPlan(s.Name, "")
-	replaced, versions, err := readVersions(s, assessed)
+	assessed := apply.NewPlan(s.Name, "") // collects the effects on users and messages; the steps are in plan, below
+	oldContract, versions, err := readVersions(s, assessed)
 	if err != nil {
 		return nil, err
 	}
-	// The streams can be inspected only if the servers accept the accounts' credentials, so CatchUp may have to push first.
 	push := accountPlan.Sync
 	if versions.Edited { // the contract changes, and the plan may yet be refused: push only the accounts that the directory has now
 		push = s.Servers.PushAndVerify
@@ -45,22 +45,24 @@ func Provision(s *Space) (*Change, error) {
 	if err := effects.checkConsumers(plan); err != nil {
 		return nil, err
 	}
-	directorySteps, system, err := planDirectory(s)
+	directorySteps, systemEdit, err := planDirectory(s)
 	if err != nil {
 		return nil, err
 	}
-	plan.Actions = slices.Concat(s.joined, accountSteps, directorySteps, plan.Actions)
+	operatorSteps := s.joined // only shown: unless this is a plan, Open has already joined the external operator
+	plan.Actions = slices.Concat(operatorSteps, accountSteps, directorySteps, plan.Actions)
 	if err := effects.assessGrants(accountPlan); err != nil {
 		return nil, err
 	}
-	change := s.AccountChange(plan, func() error { return applyProvision(s, plan, accountPlan, system) })
+	change := s.AccountChange(plan, func() error { return applyProvision(s, plan, accountPlan, systemEdit) })
 	change.Assessed = assessed
-	change.Lagging = func() error { return cmp.Or(verifyIssuers(s, replaced), verifyConsumers(assessed)) }
+	// Lagging is called once the contract is provisioned. It fails if the callout, the plane or a consumer does not follow that contract.
+	change.Lagging = func() error { return cmp.Or(verifyIssuers(s, oldContract), verifyConsumers(assessed)) }
 	return change, nil
 }
 
 // applyProvision writes the accounts and the record, pushes the accounts to the servers, and then creates the stores.
-func applyProvision(s *Space, plan *provision.Plan, accountPlan *AccountPlan, system *SystemEdit) error {
+func applyProvision(s *Space, plan *provision.Plan, accountPlan *AccountPlan, systemEdit *SystemEdit) error {
 	if err := s.LogFitness(plan); err != nil {
 		return err
 	}
@@ -76,7 +78,7 @@ func applyProvision(s *Space, plan *provision.Plan, accountPlan *AccountPlan, sy
 	if err := writeProvisioned(s); err != nil {
 		return err
 	}
-	if err := system.Store(); err != nil {
+	if err := systemEdit.Store(); err != nil {
 		return err
 	}
 	err := target.InTurn(s.Servers.PushAndVerify, s.Servers.CheckAdmitted, func() error { return s.applyPlan(plan) })

@@ -31,7 +31,8 @@ type assessor struct {
 	assessed *apply.Plan   // collects the findings
 }
 
-// assessStores finds the effects of the change on messages. A new space has no messages.
+// assessStores finds the effects of the change on messages, and marks the steps of plan that must be refused. A new space has no messages.
+// It reads the consumers of a store only if the store changes, is adopted, or was declared by a contract that is being replaced.
 func (a assessor) assessStores(plan *provision.Plan) error {
 	s := a.space
 	change := a.versions
@@ -49,15 +50,15 @@ func (a assessor) assessStores(plan *provision.Plan) error {
 		change = assess.Change{Old: same, Next: same}
 	}
 	change.Snapshot = assess.Snapshot{Stores: target.StoresOf(plan, change.Next.Shape), Listed: plan.Listed}
-	declared := sorted.Values(change.Old.Places())
+	oldPlaces := sorted.Values(change.Old.Places())
 	consumers := map[*jsplan.Store][]*jsplan.ConsumerInfo{}
 	for _, store := range change.Stores {
-		known := slices.Contains(declared, store.Place)
-		adopted := !known && store.Actual != nil && store.Declared != nil // it exists on the servers, and only the new contract declares it
+		wasDeclared := slices.Contains(oldPlaces, store.Place)
+		adopted := !wasDeclared && store.Actual != nil && store.Declared != nil // it exists on the servers, and only the new contract declares it
 		if adopted {
 			store.Ownership = jsplan.Adopted
 		}
-		underNewContract := adopted || known && contractChanges
+		underNewContract := adopted || wasDeclared && contractChanges
 		if underNewContract || store.Changing() {
 			target.ObserveConsumers(s.Env.Context, store, s.session)
 		}
@@ -105,7 +106,7 @@ func (a assessor) leaveHarmToApply(plan *provision.Plan) {
 			if causesHarm && harm.NeedsForce() {
 				plan.Actions[i].Action = provision.Refuse
 				plan.Actions[i].Reason = harm.Text + ": make this change with cotalctl apply"
-				a.assessed.Items[at].Effect = apply.Note
+				a.assessed.Items[at].Effect = apply.Note // the step is refused, so the harm needs no consent
 			}
 		}
 	}

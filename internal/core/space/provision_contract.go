@@ -32,26 +32,15 @@ func contractActions(s *Space) ([]provision.Action, error) {
 	}
 	stored = record.VersionOr(stored, s.Recorded.Contract)
 	next, texts := nextVersion(s)
-	if stored == "" {
+	if stored == "" { // a new space, or one that an earlier release provisioned: there is nothing to compare with
 		return nil, noteUnversioned(s)
 	}
 	var actions []provision.Action
 	onlyExtends := record.BuiltIn(stored) && s.Contract.Base != nil && s.Contract.Base.Name == stored // the new contract builds on the old
 	if stored != next && !onlyExtends {
 		was, _ := record.ContractFiles(record.AtEarlierVersion(s.Recorded, stored).Contract)
-		changed := provision.Action{Kind: provision.KindContract, Name: s.Contract.Name, Action: provision.Update, Diff: []string{}}
-		for _, name := range sorted.Set(sorted.Keys(was), sorted.Keys(texts)) {
-			switch before, after := was[name], texts[name]; {
-			case before == nil:
-				changed.Diff = append(changed.Diff, name+": added")
-			case after == nil:
-				changed.Diff = append(changed.Diff, name+": removed")
-			case !bytes.Equal(schemaLine().ReplaceAll(before, nil), schemaLine().ReplaceAll(after, nil)):
-				changed.Diff = append(changed.Diff, name+": changed")
-			}
-		}
-		changed.Diff = append(changed.Diff, unusedStoreLines(s, stored)...)
-		actions = append(actions, changed)
+		diff := append(changedFileLines(was, texts), unusedStoreLines(s, stored)...)
+		actions = append(actions, provision.Action{Kind: provision.KindContract, Name: s.Contract.Name, Action: provision.Update, Diff: diff})
 	}
 	all, err := minted.OverprivilegedUnder(s.Dir, s.Recorded, s.Contract, next, s.Env.Now())
 	if len(all) == 0 {
@@ -60,6 +49,22 @@ func contractActions(s *Space) ([]provision.Action, error) {
 	lines := slice.Map(all, minted.Overprivileged.String)
 	return append(actions, provision.Action{Kind: provision.KindCredential, Name: "outdated", Action: provision.None,
 		Diff: append(lines, "to end them now: "+minted.RevokeCommand(s.Name))}), err
+}
+
+// changedFileLines returns a line of the plan for each file that was added, removed or changed. A change of the schema line does not count.
+func changedFileLines(was, next map[string][]byte) []string {
+	lines := []string{} // never nil, so the JSON has an array
+	for _, name := range sorted.Set(sorted.Keys(was), sorted.Keys(next)) {
+		switch before, after := was[name], next[name]; {
+		case before == nil:
+			lines = append(lines, name+": added")
+		case after == nil:
+			lines = append(lines, name+": removed")
+		case !bytes.Equal(schemaLine().ReplaceAll(before, nil), schemaLine().ReplaceAll(after, nil)):
+			lines = append(lines, name+": changed")
+		}
+	}
+	return lines
 }
 
 // unusedStoreLines returns a line of the plan for each store that only an earlier version declares.
@@ -107,11 +112,11 @@ func nextVersion(s *Space) (string, map[string][]byte) {
 // storeContract keeps the files of the contract that is being provisioned. The files of a built-in contract are kept only when the space
 // leaves that contract or returns to it. before is the contract that the record has named so far.
 func storeContract(s *Space, before string) error {
-	returns := record.BuiltIn(s.Info.Contract) && filepath.IsAbs(before)
-	if s.Version == "" && !returns {
+	returnsToBuiltIn := record.BuiltIn(s.Info.Contract) && filepath.IsAbs(before)
+	if hasFiles := s.Version != ""; !hasFiles && !returnsToBuiltIn {
 		return nil
 	}
-	if record.BuiltIn(before) {
+	if leavesBuiltIn := record.BuiltIn(before); leavesBuiltIn {
 		texts, _ := record.ContractFiles(before)
 		if err := keydir.StoreContract(s.Dir, s.Name, before, texts, s.Env.Now()); err != nil {
 			return err

@@ -26,7 +26,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
-// link connects the account writer to the first broker (v.Primary). It does not wait for servers that are slow to answer.
+// link connects the account writer to the first broker (v.Primary), and counts its servers without waiting for slow ones. A failed count is
+// accepted, and leaves v.Set nil, only if the command does not need all servers, and the doctor is skipped or has no role in the contract.
 func (v *Servers) link() error {
 	switch {
 	case v.writer.Links != nil || v.NoServer:
@@ -75,6 +76,7 @@ func KnownBrokers(d *keydir.Dir, req Request) (brokers.Config, error) {
 	return brokers.Config{Roll: expected, Recorded: slice.Map(known.Servers, func(s keydir.Server) string { return s.Address })}, err
 }
 
+// config is [KnownBrokers] with this command's URLs and expected numbers of servers, and with the means to connect.
 func (v *Servers) config() (brokers.Config, error) {
 	c, err := KnownBrokers(v.Dir, v.Req)
 	if fit := v.Req.Fit; fit != nil {
@@ -82,7 +84,7 @@ func (v *Servers) config() (brokers.Config, error) {
 		c.Roll.Stated.Clusters = fit.Cluster
 		c.Roll.Stated.Skip = fit.SkipDoctor != "" && !v.needsAllServers
 	}
-	if own := v.Dir.Announced(v.Env.Context); own != nil && wasSeenAt(c.Roll.Seen, own.URL) { // it has no recorded address
+	if own := v.Dir.Announced(v.Env.Context); own != nil && wasSeenAt(c.Roll.Seen, own.URL) { // the directory's broker has no recorded address
 		c.Recorded = append(c.Recorded, own.URL)
 	}
 	c.URLs = strings.Split(v.url, ",")
@@ -120,8 +122,8 @@ func (v *Servers) linkTo(url string) (l *accounts.Link, err error) {
 // noAccount makes [accounts.Link.CheckTrusts] judge only by the keys that the servers report, and not by who has signed an account.
 const noAccount = ""
 
-// checkCounted refuses servers that do not trust the directory's operator key, and with needsAllServers also servers whose clock is off. A
-// revocation skips the check of the key here, so that the revocation is recorded before its push fails.
+// checkCounted refuses servers that do not trust the directory's operator key, and with needsAllServers also servers whose clock is off. The
+// key is not checked while it is being replaced (rekeys), nor with noWait, so that a revocation is recorded before its push fails.
 func (v *Servers) checkCounted(l *accounts.Link) error {
 	c := l.Census
 	for _, s := range c.Members() {
@@ -160,7 +162,8 @@ func (v *Servers) learnKeys(operators []*jwt.OperatorClaims) error {
 // LinkAll connects the account writer to every running broker of the directory. It waits for servers that may still answer.
 func (v *Servers) LinkAll() error { return v.search(nil, nil) }
 
-// search implements [Servers.LinkAll]. It calls found whenever there are more servers, and waiting before a long wait. Both may be nil.
+// search implements [Servers.LinkAll], and runs once per command. It calls found whenever there are more servers, and waiting before a long
+// wait. Both may be nil. Without found, a command that needs all servers and may wait checks the new ones with [Servers.checkCounted].
 func (v *Servers) search(found func() error, waiting func(error)) error {
 	if err := v.link(); err != nil || v.searched || v.Set == nil {
 		return err
@@ -179,11 +182,11 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 	}}
 	// o.Until ends the wait for a silent server, and o.Forming the wait for a cluster that has just started.
 	switch limit := retry.Limit(v.Env.Context, v.Timeout); {
-	case v.noWait && v.Req.PlanOnly:
+	case v.noWait && v.Req.PlanOnly: // the plan of a revocation, or an inspection, does not wait at all
 		o.Until = time.Now()
-	case v.noWait:
+	case v.noWait: // a revocation's timeout counts from the start of the command
 		o.Until = v.began.Add(v.Timeout)
-	case v.needsAllServers || v.Req.Patient:
+	case v.needsAllServers || v.Req.Patient: // only these wait for a cluster to form
 		o.Forming = time.Now().Add(limit)
 		if census.Forming(v.Primary.Census.Servers, v.Set.Roll().Stated.Servers) {
 			defer retry.Announce(v.Env.Context, awaitedCluster, limit.Round(time.Second))()

@@ -30,7 +30,7 @@ func (v *Servers) remember(urls string) error {
 	if err != nil {
 		return err
 	}
-	fresh, err := unrecorded(v, known, urls)
+	fresh, err := addressesToRecord(v, known, urls)
 	if err != nil {
 		return err
 	}
@@ -56,8 +56,9 @@ func (v *Servers) remember(urls string) error {
 	return v.writer.Update(v.Env.Context, func(accounts.Locked) error { return keydir.EditKnown(v.Dir, edit) })
 }
 
-// unrecorded returns the addresses in urls that are not recorded yet. A broker that runs on the directory itself needs no record.
-func unrecorded(v *Servers, known keydir.Known, urls string) (fresh []keydir.Server, err error) {
+// addressesToRecord returns the addresses in urls that are not yet recorded as named with --server. It returns none if the command has found
+// only the broker that runs on the directory itself, because later commands find that broker without a record.
+func addressesToRecord(v *Servers, known keydir.Known, urls string) (fresh []keydir.Server, err error) {
 	for url := range strings.SplitSeq(connect.Redacted(urls), ",") {
 		server := keydir.Server{Address: servermemory.Address(url), By: keydir.ByFlag}
 		if url != "" && !slices.Contains(known.Servers, server) {
@@ -73,14 +74,14 @@ func unrecorded(v *Servers, known keydir.Known, urls string) (fresh []keydir.Ser
 	if isOwnBroker && onlyOne {
 		return nil, nil
 	}
-	if errors.Is(err, keydir.ErrLocked) {
+	if errors.Is(err, keydir.ErrLocked) { // it is unknown whether a broker runs on the directory, so record the addresses
 		err = nil
 	}
 	return fresh, err
 }
 
-// NoteSilent prints a note for each address that has never answered, but that "broker config" was run for or that --server lists. Such a server may
-// not exist, so it is no reason to fail.
+// NoteSilent prints a note for each address at which no server has ever answered, although "broker config" was run for it or --server lists
+// it. Such a server may not exist, so it is no reason to fail. Call it after a push.
 func (v *Servers) NoteSilent() error {
 	known, err := keydir.KnownTo(v.Dir)
 	if err != nil || v.Set == nil {
@@ -90,12 +91,12 @@ func (v *Servers) NoteSilent() error {
 		return nil
 	}
 	configured := slice.Filter(known.Servers, func(at keydir.Server) bool { return at.By == keydir.ByConfig })
+	fromConfigs := slice.Map(configured, func(at keydir.Server) string { return at.Address })
+	fromURLs := slice.Map(strings.Split(v.url, ","), servermemory.Address)
 	var silent []string
-	for _, addresses := range [][]string{
-		slice.Map(configured, func(at keydir.Server) string { return at.Address }),
-		slice.Map(strings.Split(v.url, ","), servermemory.Address),
-	} {
-		if len(addresses) > len(v.Result.Servers) { // more addresses than servers have the push: keep those at which no server runs
+	for _, addresses := range [][]string{fromConfigs, fromURLs} {
+		// If the push has reached as many servers as a list has addresses, none is taken to be missing, even if an address does not answer.
+		if len(addresses) > len(v.Result.Servers) {
 			silent = sorted.Set(silent, slices.DeleteFunc(addresses, v.Set.Greets))
 		}
 	}
@@ -144,7 +145,7 @@ func Forget(env *Env, dir, name string, ownLogins bool) (removed []string, err e
 		removed = forget(k, name)
 		if ownLogins {
 			k.Memory = k.Declare(name)
-			k.Gone = gone // forget has taken the name for a cluster that is gone, but it names leaf nodes
+			k.Gone = gone // forget may have recorded the name as a cluster that is gone; undo that, because it names leaf nodes
 		}
 	}
 	err = WriterOf(env, d, "", 0).Update(env.Context, func(accounts.Locked) error { return keydir.EditKnown(d, edit) })

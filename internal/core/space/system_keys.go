@@ -143,7 +143,8 @@ func (s *Space) SystemKeys(rekeyed ...string) (*SystemEdit, error) {
 	return e, e.PlanPush(nil)
 }
 
-// PlanPush adds the revocations in more to the edit. It adds an action if the system account then needs a push, and no action says so yet.
+// PlanPush adds the revocations in more to the edit, and then an action that lists the revocations which must be pushed. If there are none
+// and the edit has no other action, it adds one if a server has another JWT than the merged one.
 func (e *SystemEdit) PlanPush(more jwt.RevocationList) error {
 	s := e.space
 	if s.Dir == nil {
@@ -151,7 +152,7 @@ func (e *SystemEdit) PlanPush(more jwt.RevocationList) error {
 	}
 	keydir.KeepRevocations(e.next, map[string]jwt.RevocationList{e.next.Subject: more})
 	// List the revocations that a server's JWT lacks. The directory's JWT counts too if it gets new revocations, or if a server has that JWT.
-	versions := e.Versions[1:]
+	versions := e.Versions[1:] // Versions[0] is the directory's
 	if len(more) > 0 || slices.Contains(e.serverJWTs, s.Dir.System().JWT) {
 		versions = e.Versions
 	}
@@ -174,7 +175,8 @@ func (e *SystemEdit) PlanPush(more jwt.RevocationList) error {
 	return err
 }
 
-// planKey adds the scoped key of a profile to the edit. The key is new if rekey is set or if the old seed is lost.
+// planKey adds the scoped key of a profile to the edit. The key is new if rekey is set, or if the directory has no seed for the profile. It
+// adds an action if the directory or any server lacks that key, or has another scope for it.
 func (e *SystemEdit) planKey(p *contract.Profile, rekey bool) error {
 	s := e.space
 	if p.Bearer() || p.Leaf() {

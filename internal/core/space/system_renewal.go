@@ -129,7 +129,8 @@ func (e *Env) warnUnrenewed(err error) {
 	fmt.Fprintf(e.Notes, "cotalctl: warning: the system credentials are not renewed: %s\n", err)
 }
 
-// run renews the credentials that are due. force renews in any case; it is for a server that lacks a key of the system account.
+// run renews the credentials that are due, and takes the directory's lock unless the caller has it. force renews in any case; it is for a
+// server that lacks a key of the system account. A failure is returned only if the renewal was forced or creds/ was due.
 func (r renewal) run(force bool) (err error) {
 	d := r.locked
 	if d == nil {
@@ -138,8 +139,8 @@ func (r renewal) run(force bool) (err error) {
 		}
 	}
 	credsDue, rescueDue := r.due(d)
-	pushOnly := r.req.Detached // such a run cannot store a new rescue credential
-	needed := force || credsDue || rescueDue && !pushOnly
+	canStoreRescue := !r.req.Detached // a detached run does not save its changes of a shared state
+	needed := force || credsDue || rescueDue && canStoreRescue
 	if r.req.PlanOnly || !needed {
 		return nil
 	}
@@ -218,22 +219,23 @@ func (r renewal) connect(to *Dialer) (*nats.Conn, error) {
 	return nil, cmp.Or(first, errors.New("the directory has no credential that may push the system account"))
 }
 
-// renewal returns a renewal that uses the dialer's servers.
+// renewal returns a renewal that uses the dialer's servers. The dialer of a Space also passes on the command's request, its embedded broker,
+// and the directory's lock if the command has it. For any other dialer, the renewal takes the lock itself.
 func (d *Dialer) renewal() renewal {
 	r := *cmp.Or(d.renews, &renewal{env: d.Env, req: Request{Dir: d.Dir.Path(), Timeout: d.Timeout}})
 	r.req.Server = d.url
 	r.req.Options = d.opts
-	if d.renews != nil && d.Dir.Locked() {
+	if d.belongsToSpace() && d.Dir.Locked() {
 		r.locked = d.Dir
 	}
 	return r
 }
 
 // SystemCreds connects with a file of creds/. A server that refuses the file may have lost its store or missed a renewal, so SystemCreds then pushes
-// the system account again. Under an external operator it cannot push, and tries the system user that the user has named.
+// the system account again. Under an external operator it cannot push, and logs in with --creds or as the system user of --operator instead.
 func (d *Dialer) SystemCreds(path string) (*nats.Conn, error) {
 	r := d.renewal()
-	if d.renews == nil {
+	if !d.belongsToSpace() { // for a Space, Servers.Start renews the credentials
 		r.ifDue()
 	}
 	nc, err := d.systemFile(path)
@@ -248,7 +250,7 @@ func (d *Dialer) SystemCreds(path string) (*nats.Conn, error) {
 	switch {
 	case refused && externalOperator && r.req.Creds != "":
 		return d.systemFile(r.req.Creds)
-	case refused && externalOperator && r.req.operator != nil: // with --plan, Join has not added a new key
+	case refused && externalOperator && r.req.operator != nil: // Join replaces a key that the servers lack, but not with --plan
 		return d.Dial(unknownSize, r.req.operator.Login...)
 	case refused && r.broker == nil:
 		return nil, ExplainRefusedLogin(d.Dir, d.url, err)

@@ -11,14 +11,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// checkAccountsDeclared fails if the contract's file and the directory have different accounts, because the command would then miss an account. A
-// revocation does not fail, but continues without the contract.
+// checkAccountsDeclared fails if the directory has an account that the contract lacks, because the command would miss that account. In a space
+// that apply manages, it adds such accounts to the loaded contract instead. A command that can do without the contract, such as a revocation,
+// continues without it if the accounts differ in either direction.
 func (s *Space) checkAccountsDeclared() error {
 	stored, err := s.Dir.AccountIDs(s.Name)
 	if err != nil || s.WithoutContract {
 		return err
 	}
-	contractOptional := s.Request.Unread                               // as for a revocation
+	contractOptional := s.Request.Unread
 	declared := map[string]bool{"": true, keydir.CalloutAccount: true} // the directory stores the contract's first account as ""
 	for _, name := range s.Topology.Accounts[1:] {
 		declared[name] = true
