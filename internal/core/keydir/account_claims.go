@@ -13,7 +13,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// compose builds the directory's claims from the spec and from old's own signing keys and revocations. It reuses unchanged activation tokens.
+// compose builds the directory's claims from the spec and from old's own signing keys and revocations. old is nil for a new account.
+// oldImports are the imports of the newest JWT, whose activation tokens are reused if only their time would change.
 func (s AccountSpec) compose(old *Account, keys accountKeys, oldImports jwt.Imports) (*jwt.AccountClaims, error) {
 	c := jwt.NewAccountClaims(keys.Identity)
 	if old != nil {

@@ -38,6 +38,9 @@ type accountDraft struct {
 
 // draft merges the spec into the newest JWT of an account, which is old.JWT or one of the servers' JWTs (s.Held). It fails on a conflict, and
 // if another copy of the directory has changed the account, unless s.Adopt is set.
+//
+// The revision rises if the directory's own claims change the JWT, if the directory takes over from another copy, or if s.Revise is set.
+// A new JWT is drafted unless the newest JWT already has the merged claims and that revision, and is not dated before old.JWT.
 func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	superseded := d.CheckCurrent(old, s.Held)
 	if superseded != nil && !s.Adopt {
@@ -57,7 +60,7 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	}
 	out := m.merge()
 	ownChange := len(out.diff) > 0 && m.changesOwn()
-	revise := s.Revise || superseded != nil || ownChange // whether to raise the revision
+	revise := s.Revise || superseded != nil || ownChange
 	next := &accountDraft{state: old.nextState(unmerged)}
 	if revise || len(out.diff) > 0 { // drop needless revocations only along with another change
 		if next.expired, err = d.expiredUsers(s.Space, s.Now, revise); err != nil {
@@ -77,7 +80,7 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	next.AccountPlan = AccountPlan{Change: Update, Diff: out.diff, Kept: keptLines(out.others)}
 	next.state.Others, next.state.Removed = out.others, m.removedPositions()
 	revision := revisionOf(old.JWT)
-	if revise {
+	if revise { // remember the last maxSeen revisions, by which CheckCurrent recognizes the directory's own JWTs
 		had := append(slices.Clone(old.state.Revisions), revision)
 		next.state.Revisions = had[max(0, len(had)-maxSeen):]
 		revision = s.nextRevision(old, out.diff)
@@ -98,14 +101,9 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	return next, s.fits(next.text, len(base.Claims.Revocations))
 }
 
-// threeWay collects the inputs of the merge.
+// threeWay collects the inputs of the merge. unmerged has the servers' JWTs with other writers' changes. base is the newest of them, or else old.
 func (s AccountSpec) threeWay(old *Account, unmerged []*Account, base *Account) (threeWay, error) {
-	m := threeWay{removed: old.state.Removed}
-	otherRevision := slices.ContainsFunc(unmerged, func(n *Account) bool { return revisionOf(n.JWT) != revisionOf(old.JWT) })
-	if slices.Contains(s.Held, old.JWT) && !otherRevision { // a server has our removals, so others may add those claims again, except signing keys
-		m.removed = slices.DeleteFunc(slices.Clone(old.state.Removed), func(path string) bool { return !strings.HasPrefix(path, signingKeys+".") })
-	}
-	m.removed = s.withUntrusted(m.removed)
+	m := threeWay{removed: s.stillRemoved(old, unmerged)}
 	c, err := s.compose(old, accountKeys{Identity: old.Public, Signing: old.Signing}, base.Claims.Imports)
 	if err != nil {
 		return m, err
@@ -128,14 +126,8 @@ func (s AccountSpec) threeWay(old *Account, unmerged []*Account, base *Account) 
 	m.last = last.explicit(defaults, others)
 	m.next = next.explicit(defaults, nil)
 	m.onServers, m.defaults, m.enforced = onServers, defaults, enforced
-	if s.Keep { // take only signing keys, revocations and import tokens from the spec
-		kept := m.next.overlay(m.last, signingKeys, revocations)
-		for p, value := range m.next {
-			if p.claim == imports && kept[p] != nil { // a new key may have signed the import's token
-				kept[p] = value
-			}
-		}
-		m.next = kept
+	if s.Keep {
+		m.next = m.lastWithNextKeys()
 	}
 	m.joinUntrusted(s.Untrust, last)
 	// Earlier releases set no consumer limit. Adding the limit is not the user's change, so it must not cause a conflict.
@@ -143,6 +135,29 @@ func (s AccountSpec) threeWay(old *Account, unmerged []*Account, base *Account) 
 		m.last[consumers] = m.next[consumers]
 	}
 	return m, nil
+}
+
+// stillRemoved returns the positions that stay removed even if another writer pushes them again. Removed signing keys always stay removed.
+// Other claims may be added again once the removal has reached the servers: one has old.JWT, and no unmerged JWT has another revision.
+func (s AccountSpec) stillRemoved(old *Account, unmerged []*Account) []string {
+	removed := slices.Clone(old.state.Removed)
+	otherRevision := slices.ContainsFunc(unmerged, func(n *Account) bool { return revisionOf(n.JWT) != revisionOf(old.JWT) })
+	if slices.Contains(s.Held, old.JWT) && !otherRevision {
+		removed = slices.DeleteFunc(removed, func(path string) bool { return !strings.HasPrefix(path, signingKeys+".") })
+	}
+	return s.withUntrusted(removed)
+}
+
+// lastWithNextKeys returns the claims for [AccountSpec.Keep]: m.last, with the signing keys and revocations of m.next. An import that both
+// have is taken from m.next too, because a new key may have signed its token.
+func (m threeWay) lastWithNextKeys() entries {
+	kept := m.next.overlay(m.last, signingKeys, revocations)
+	for p, value := range m.next {
+		if p.claim == imports && kept[p] != nil {
+			kept[p] = value
+		}
+	}
+	return kept
 }
 
 // fits refuses a JWT that is too large for the servers. revoked is how many revocations the account has so far.

@@ -88,7 +88,8 @@ func NewAgent(o Offer) *Agent {
 	return a
 }
 
-// applyOffer stores the options that o sets. The keys in o.Keys replace the spare keys, unless they are used already.
+// applyOffer stores the options that o sets. The keys in o.Keys replace the spare keys, except for those that are used already or in o.Taken.
+// If the user lists keys but has never chosen their kinds, and o names none, the keys are for the operator and the accounts.
 func (n *agentRecord) applyOffer(o Offer) {
 	switch {
 	case o.For != nil:
@@ -137,9 +138,9 @@ func AgentOf(d *Dir) (*Agent, error) {
 }
 
 // Accept adds an offer to the directory's stored options, and forgets the reserved keys. With planOnly it writes nothing. If the offer changes where
-// new keys come from, it returns the new [Agent.Rule].
+// new keys come from, it returns the new [Agent.Rule]. If none of the offered keys can sign now, the offer holds for this command but is not stored.
 func Accept(d *Dir, o Offer, planOnly bool) (newRule string, err error) {
-	d.agent = nil
+	d.agent = nil // AgentOf then reads agent.json again, and starts without reserved keys
 	if o.Empty() {
 		return "", nil
 	}
@@ -218,7 +219,8 @@ func (a *Agent) choose(purpose string) (ed25519.PublicKey, error) {
 
 // unusedKeys returns the spare keys. If none is left, it returns the keys that a failed run stored and that no JWT or record refers to.
 func (a *Agent) unusedKeys() ([]ed25519.PublicKey, error) {
-	unused, err := a.filter(a.record.Spare, func(stored string) bool { return stored == "" })
+	notStored := func(nkey string) bool { return nkey == "" }
+	unused, err := a.filter(a.record.Spare, notStored)
 	if len(unused) > 0 || err != nil || a.dir == nil {
 		return unused, err
 	}
@@ -226,9 +228,8 @@ func (a *Agent) unusedKeys() ([]ed25519.PublicKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.filter(slices.Concat(a.record.Spare, a.record.Used), func(stored string) bool {
-		return stored != "" && !bytes.Contains(named, []byte(stored))
-	})
+	leftByFailedRun := func(nkey string) bool { return nkey != "" && !bytes.Contains(named, []byte(nkey)) }
+	return a.filter(slices.Concat(a.record.Spare, a.record.Used), leftByFailedRun)
 }
 
 // filter returns the unreserved keys that keep accepts. keep gets the nkey under which the directory stores the key, or "" if it is not stored.

@@ -40,11 +40,11 @@ func encode(claims any, data *jwt.ClaimsData, key nkeys.KeyPair, now time.Time) 
 // unsigned is the text of a JWT up to its signature.
 func unsigned(claims any, data *jwt.ClaimsData, issuer string, now time.Time) (string, error) {
 	data.Issuer, data.IssuedAt, data.ID = issuer, now.Unix(), ""
-	seed, err := json.Marshal(data)
+	withoutID, err := json.Marshal(data) // the id is the hash of the other standard claims
 	if err != nil {
 		return "", fmt.Errorf("claims: %w", err)
 	}
-	sum := sha512.Sum512_256(seed)
+	sum := sha512.Sum512_256(withoutID)
 	data.ID = base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum[:])
 	header, err := part(jwt.Header{Type: jwt.TokenTypeJwt, Algorithm: jwt.AlgorithmNkey})
 	if err != nil {
@@ -149,7 +149,7 @@ func SealAccount(d Document, key nkeys.KeyPair, now time.Time, last int64) (stri
 	}
 	data := &jwt.ClaimsData{Subject: fmt.Sprint(d["sub"])}
 	d = maps.Clone(d)
-	d["iss"], d["iat"], d["jti"] = issuer, &data.IssuedAt, &data.ID // encode sets these two
+	d["iss"], d["iat"], d["jti"] = issuer, &data.IssuedAt, &data.ID // pointers, because encode sets iat and jti in data before it marshals d
 	return encode(d, data, key, later(now, last))
 }
 

@@ -137,7 +137,8 @@ func joinTimes(winner *map[string]int64, other map[string]int64, _ time.Time) er
 	return nil
 }
 
-// joinUnrecordedPeriods widens the winner's period to cover both. The start of a period counts only while its credentials may be valid (Open).
+// joinUnrecordedPeriods widens the winner's period to cover both, by taking the earlier start and the later of each other time; see [Gap].
+// The other side's start is taken only if its credentials may still be valid (Open). It then also replaces the start of a period that is not open.
 func joinUnrecordedPeriods(winner *Gap, other Gap, now time.Time) error {
 	startsFirst := other.From < winner.From || !winner.Open(now)
 	if other.Open(now) && startsFirst {
@@ -193,8 +194,9 @@ func joinFolders(winner *map[string]json.RawMessage, other map[string]json.RawMe
 	return err
 }
 
-// joinListedUsers keeps the record of every unexpired credential, so that removing a user revokes the credentials from both sides.
-// Ended has the credentials that must be revoked.
+// joinListedUsers joins users.json by two rules. A credential that either side has revoked stays revoked, and is not renewed. And every unexpired
+// credential stays on record, so that removing a user later revokes the credentials from both sides. A record is either with its user, or in
+// Ended, which has the credentials that must be revoked.
 func joinListedUsers(winner *Roster, other Roster, now time.Time) error {
 	if !winner.complete() || !other.complete() {
 		return errIncomplete
@@ -203,7 +205,7 @@ func joinListedUsers(winner *Roster, other Roster, now time.Time) error {
 	isUnrecorded := func(i Issued) bool { return !known.covers(i) && !i.Expired(now) }
 	revokedByWinner := winner.revocationCheck()
 	revokedByOther := other.revocationCheck()
-	byKey := map[string]*Member{} // a profile may have been renamed
+	byKey := map[string]*Member{} // finds a user whose name differs between the sides, because its profile was renamed
 	for _, m := range sorted.Values(winner.Users) {
 		byKey[m.Newest().User] = m
 	}
@@ -222,18 +224,10 @@ func joinListedUsers(winner *Roster, other Roster, now time.Time) error {
 			winner.End(name)
 			winner.Users[name] = theirs
 		default: // both sides have the user
-			if theirs.Revoked && !newest.Expired(now) {
-				own.Revoked = true
-			}
-			if theirs.Revoked && !theirs.Removed { // revoked by hand, and not only removed from a policy
-				own.Removed = false
-			}
-			current := own.Newest() // added again last, so that it stays the newest
-			for _, i := range append(slice.Filter(theirs.Issued, isUnrecorded), current) {
-				own.Add(i)
-			}
+			own.join(theirs, slice.Filter(theirs.Issued, isUnrecorded), now)
 		}
 	}
+	// The winner's policy may still list a user that the other side has removed. Revoked keeps apply from issuing it a new credential.
 	for name, own := range winner.Users {
 		removedByOther := other.Users[name] == nil && revokedByOther(own.Newest())
 		if removedByOther && !own.Revoked {
@@ -245,7 +239,22 @@ func joinListedUsers(winner *Roster, other Roster, now time.Time) error {
 	return nil
 }
 
-// revocationCheck returns a test for whether r revoked a credential. An abandoned key counts too: the other side may have renewed its credential.
+// join adds to m what the other side knows of the same user: its revocation, and the credentials in unrecorded. m keeps its current credential.
+func (m *Member) join(theirs *Member, unrecorded []Issued, now time.Time) {
+	if theirs.Revoked && !theirs.Newest().Expired(now) {
+		m.Revoked = true
+	}
+	if revokedByHand := theirs.Revoked && !theirs.Removed; revokedByHand {
+		m.Removed = false
+	}
+	current := m.Newest() // added again last, so that it stays the newest
+	for _, i := range append(unrecorded, current) {
+		m.Add(i)
+	}
+}
+
+// revocationCheck returns a test for whether r revoked a credential. That is so if Ended covers the credential, or if its user key is abandoned:
+// the key is in Ended, and no listed user has it now. The second test finds credentials that the other side renewed after the revocation.
 func (r *Roster) revocationCheck() func(Issued) bool {
 	revoked := issueTimesOf(r.Ended)
 	abandonedKeys := slice.Group(r.Ended, func(i Issued) string { return i.User })

@@ -72,11 +72,8 @@ func (b *Bundle) stateOf(id string) (state mergeState) {
 // hasRevisionBeyond reports whether b has an account, or a revision of an account, that other has never had.
 func (b *Bundle) hasRevisionBeyond(other *Bundle) bool {
 	for id, token := range b.Accounts {
-		tag := revisionOf(token)
-		had := append(other.stateOf(id).Revisions, revisionOf(other.Accounts[id]))
-		forgotten := revisionNumber(tag) < revisionNumber(had[0])
-		known := slices.Contains(had, tag) || forgotten
-		if other.Accounts[id] == "" || !known {
+		remembered := append(other.stateOf(id).Revisions, revisionOf(other.Accounts[id]))
+		if other.Accounts[id] == "" || !hadRevision(remembered, revisionOf(token)) {
 			return true
 		}
 	}

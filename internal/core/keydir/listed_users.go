@@ -32,7 +32,8 @@ type Member struct {
 	Digest  string            `json:"digest"`           // SHA-256 of the newest credential's file
 	Revoked bool              `json:"revoked"`          // revoked by hand, so apply does not renew it
 
-	// Removed means that a restore set Revoked, because it listed a user again that a later policy had removed. The user's next removal clears it.
+	// Removed means that a restore has set Revoked, because the other version of the space had removed the user. Unlike a user who was revoked
+	// by hand, such a user leaves the record as soon as a policy that does not list it is applied.
 	Removed bool `json:"removed,omitempty"`
 }
 

@@ -59,7 +59,9 @@ func (m threeWay) merge() merged {
 	return out
 }
 
-// decide returns an entry's next value, or nil to remove it, and reports whether another writer owns it.
+// decide returns an entry's next value, or nil to remove it, and reports whether another writer owns it. An entry that the directory sets, has set
+// or has removed gets the directory's value, and any other entry keeps the servers' value. The exception is a revocation that another writer has
+// added or moved to a later time: it belongs to that writer, even if the directory's time is later still.
 func (m threeWay) decide(p position) (v any, others bool) {
 	last, wasSet := m.last[p]
 	next, isSet := m.next[p]
@@ -168,9 +170,9 @@ func seconds(v any) int64 {
 var ownLimits = []string{"mem_storage", "disk_storage", "streams", "consumer", "max_ack_pending", "mem_max_stream_bytes", "disk_max_stream_bytes",
 	"max_bytes_required", "tiered_limits", "leaf", "disallow_bearer"}
 
-// overlay returns a copy of others in which the named claims have their values from e.
-func (e entries) overlay(others entries, claims ...string) entries {
-	out := maps.Clone(others)
+// overlay returns a copy of base in which the named claims have their values from e.
+func (e entries) overlay(base entries, claims ...string) entries {
+	out := maps.Clone(base)
 	maps.DeleteFunc(out, func(p position, _ any) bool { return slices.Contains(claims, p.claim) })
 	for p, v := range e {
 		if slices.Contains(claims, p.claim) {
@@ -199,6 +201,7 @@ func defaultEntries(account string) (entries, error) {
 }
 
 // explicit returns the entries that this directory set to a non-default value. A limit that e lacks is 0, which JSON omits, and becomes nil.
+// others has the positions of other writers' entries, which are left out.
 func (e entries) explicit(defaults entries, others map[string]bool) entries {
 	out := entries{}
 	for p, v := range e {

@@ -47,7 +47,9 @@ func (d *Dir) unmergedJWTs(s AccountSpec, old *Account) ([]*Account, error) {
 	return slices.CompactFunc(out, func(a, b *Account) bool { return a.JWT == b.JWT }), nil
 }
 
-// withUnmerged applies the changes of each unmerged JWT to was. Servers may have different JWTs, and no change may be lost.
+// withUnmerged returns was, the entries of a.JWT, with the changes of each unmerged JWT. Servers may have different JWTs, so each is compared
+// with was, and the newer JWT wins if two change the same entry. Two kinds of change are ignored: what an outdated JWT may not change (see mayAdd),
+// and the removal or backdating of a revocation. Only a "*" that is dated in the future may be weakened, because it locks out new credentials.
 func (a *Account) withUnmerged(was entries, unmerged []*Account, defaults entries, now time.Time) (entries, error) {
 	out := maps.Clone(was)
 	for _, n := range unmerged {
@@ -59,11 +61,12 @@ func (a *Account) withUnmerged(was entries, unmerged []*Account, defaults entrie
 		maps.Copy(all, theirs)
 		for p := range all {
 			v, there := theirs[p]
+			outdated := a.mayBeOutdated(n.Claims.IssuedAt)
 			weakensRevocation := p.claim == revocations && seconds(v) < seconds(out[p])
 			switch {
 			case reflect.DeepEqual(was[p], v): // this JWT has not changed the entry
-			case a.mayBeOutdated(n.Claims.IssuedAt) && !a.mayAdd(p, was, theirs, defaults, n.Claims.IssuedAt): // ignore an old JWT's change
-			case weakensRevocation && !isFutureRevokeAll(p, out[p], now): // keep the later of two revocations
+			case outdated && !a.mayAdd(p, was, theirs, defaults, n.Claims.IssuedAt): // ignored
+			case weakensRevocation && !isFutureRevokeAll(p, out[p], now): // ignored
 			case there:
 				out[p] = v
 			default:

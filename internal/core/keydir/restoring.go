@@ -62,7 +62,8 @@ func (d *Dir) NoteRestoring(space string, r *Restoring) error {
 	return d.writeJSON(restoringRel(space), r)
 }
 
-// NoteRestored replaces the stored progress of a finished restore with just the id of its backup.
+// NoteRestored replaces the stored progress of a finished restore with just the id of its backup, for [Dir.RestoredFrom].
+// The mark is a text that SpaceInfo.Away never has, so [Dir.Restoring] finds no unfinished restore.
 func (d *Dir) NoteRestored(space, backup string) error {
 	return d.NoteRestoring(space, &Restoring{Backup: backup, Mark: "it was restored", Stage: RestoreOpening})
 }

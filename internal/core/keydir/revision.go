@@ -40,6 +40,12 @@ func revisionNumber(tag string) int {
 	return n
 }
 
+// hadRevision reports whether a directory has had the revision tag. remembered lists its recent revisions, the oldest first. A revision that is
+// older than all of them counts too, because the directory may have forgotten it.
+func hadRevision(remembered []string, tag string) bool {
+	return slices.Contains(remembered, tag) || revisionNumber(tag) < revisionNumber(remembered[0])
+}
+
 // revised returns a copy of e with the revision tag added. If tag is "", it adds nothing.
 func (e entries) revised(tag string) entries {
 	out := maps.Clone(e)
@@ -64,12 +70,10 @@ func (d *Dir) CheckCurrent(a *Account, serverJWTs []string) error {
 	own := append(slices.Clone(a.state.Revisions), revisionOf(a.JWT))
 	for _, token := range serverJWTs {
 		tag := revisionOf(token)
-		if tag == "" || slices.Contains(own, tag) {
+		if tag == "" || hadRevision(own, tag) {
 			continue
 		}
-		forgotten := revisionNumber(tag) < revisionNumber(own[0])
-		adopted := !a.isUnmerged(token)
-		if forgotten || adopted {
+		if adopted := !a.isUnmerged(token); adopted {
 			continue
 		}
 		if c, err := d.decodeAccount(token); err == nil && c.Subject == a.Public {
@@ -130,7 +134,9 @@ func (d *Dir) DenyOnly(a *Account, serverJWTs []string, more jwt.RevocationList,
 	if !reflect.DeepEqual(was, next) {
 		next.dropCovered(len(base), now) // the revocations that "*" makes needless
 	}
-	if reflect.DeepEqual(was, next) && lastIssued(base) == lastIssued(serverJWTs...) {
+	// base has the highest revision, but resolvers keep the JWT with the latest date. If that is another JWT, base must be signed again.
+	hasLatestDate := lastIssued(base) == lastIssued(serverJWTs...)
+	if reflect.DeepEqual(was, next) && hasLatestDate {
 		return base, nil
 	}
 	return d.signEntries(next.revised(revisionOf(base)), later(now, lastIssued(serverJWTs...)))

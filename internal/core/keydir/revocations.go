@@ -37,7 +37,7 @@ func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now ti
 	if err != nil {
 		return err
 	}
-	for _, i := range listedUsers.Records() {
+	for _, i := range listedUsers.Records() { // a listed user may have been renewed without a record
 		records = append(records, i.Renewed(now))
 	}
 	until, err := d.revoked(space)
@@ -55,13 +55,12 @@ func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now ti
 	}
 	records = append(records, known...)
 	for _, user := range users {
-		last, recorded := until[user]
-		delete(until, user)
-		if revoked[user] && !recorded { // an earlier revocation stays forever
-			continue
-		}
-		if expires, known := lastExpiry(user, records); known {
-			until[user] = max(last, expires)
+		neededUntil, hasEntry := until[user]
+		revokedForever := revoked[user] && !hasEntry
+		if expires, allExpire := lastExpiry(user, records); allExpire && !revokedForever {
+			until[user] = max(neededUntil, expires)
+		} else {
+			delete(until, user) // without an entry, the revocation stays forever
 		}
 	}
 	return d.writeJSON(revokedRel(space), until)

@@ -29,7 +29,8 @@ func (a *Account) RevokedByKey(user string) (at int64, revoked bool) {
 	return at, revoked
 }
 
-// withoutCovered returns the revocations in older, except for the revocations that the "*" in current has replaced.
+// withoutCovered returns the revocations of an older JWT that are worth adding to the current ones. It leaves out each revocation that has
+// left the account's JWT (see [coveredRel]) and that the "*" in current still covers. Otherwise the older JWT would bring them all back.
 func (a *Account) withoutCovered(older, current jwt.RevocationList) jwt.RevocationList {
 	out := maps.Clone(older)
 	maps.DeleteFunc(out, func(user string, at int64) bool { return at <= a.covered[user] && at < current[jwt.All] })
@@ -62,7 +63,8 @@ func (e entries) dropRevocations(users jwt.RevocationList) {
 	}
 }
 
-// dropCovered is [entries.dropCovered] for the outcome of a merge. The plan gets one line for all that it drops.
+// dropCovered is [entries.dropCovered] for the outcome of a merge. It computes m.diff from the enforced claims again, so that the plan has one
+// line for all dropped revocations, and not one for each.
 func (m *merged) dropCovered(enforced entries, size int, now time.Time) jwt.RevocationList {
 	covered := m.entries.dropCovered(size, now)
 	if len(covered) == 0 {

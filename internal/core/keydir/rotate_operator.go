@@ -101,22 +101,32 @@ func (d *Dir) nextOperator(now time.Time, rand io.Reader) (key nkeys.KeyPair, pu
 	if key, public, err = d.generateKey(ForOperator, OperatorPurpose, rand); err != nil {
 		return nil, "", nil, err
 	}
-	c, by := *d.operator, old                                        // normally the old key signs an operator that lists the new key
-	c.Subject, c.SigningKeys = d.SignerKey(), jwt.StringList{public} // an offline root is dropped here, so its seed is not needed
-	if _, inAgent := old.(*signer.Key); inAgent || abandoned != "" { // a hardware token may be lost or broken, so the new key signs
-		c.Subject, c.SigningKeys, c.Tags, by = public, jwt.StringList{d.SignerKey()}, jwt.TagList{replacingTag}, key
-		c.SigningKeys.Add(d.operator.SigningKeys...)
-		c.SigningKeys.Add(abandoned) // a killed run may have signed some accounts with this key
-	}
+	c, by := d.interimOperator(old, key, public, abandoned)
 	write, err := d.signed(operatorFile, &c, by, later(now, c.IssuedAt))
 	return key, public, []func() error{func() error { return d.keepKey(key, public) }, write}, err
+}
+
+// interimOperator returns the operator that accepts both the old and the next key during a rotation, and the key that must sign it.
+// Normally the old key signs, and lists the next key. The roles are swapped if the old key is in an ssh-agent, because a hardware token may be
+// lost or broken. They are also swapped if a killed run has left an abandoned key, which may have signed some accounts and so must be listed too.
+func (d *Dir) interimOperator(old, next nkeys.KeyPair, nextPublic, abandoned string) (c jwt.OperatorClaims, by nkeys.KeyPair) {
+	c = *d.operator
+	if _, inAgent := old.(*signer.Key); !inAgent && abandoned == "" {
+		c.Subject, c.SigningKeys = d.SignerKey(), jwt.StringList{nextPublic} // an offline root is dropped here, so its seed is not needed
+		return c, old
+	}
+	c.Subject, c.Tags = nextPublic, jwt.TagList{replacingTag}
+	c.SigningKeys = jwt.StringList{d.SignerKey()} // the old key comes first, where SignerKey looks for it
+	c.SigningKeys.Add(d.operator.SigningKeys...)
+	c.SigningKeys.Add(abandoned) // Add ignores ""
+	return c, next
 }
 
 // pendingOperator returns the key with which a killed run began to replace the operator, or nil. If that key has left the agent, or if operator keys
 // no longer come from the agent, it returns only the public key.
 func (d *Dir) pendingOperator() (nkeys.KeyPair, string, error) {
 	candidates := d.operator.SigningKeys
-	if d.operator.Tags.Contains(replacingTag) {
+	if d.operator.Tags.Contains(replacingTag) { // the new key is the operator itself; see interimOperator
 		candidates = []string{d.operator.Subject}
 	}
 	for _, public := range candidates { // the first stored key that is not the current signer

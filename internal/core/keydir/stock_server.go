@@ -26,15 +26,17 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 	defaultName := ServerOptions{}.withDefaults(d.SignerKey()).ServerName
 	var locked error
 	for _, c := range found {
-		runs := d.judge(c)
-		r, name := c.dial(ctx)
+		byProcess := d.judge(c)
+		r, name := c.dial(ctx) // r is nil if no server answers at the file's URLs
 		hasOurName := name != "" && (name == configuredName || name == defaultName)
-		identified := runs == certain || runs == likely && hasOurName
+		identified := byProcess == certain || byProcess == likely && hasOurName
+		// The name counts even if the process seems to have ended, because the server may run on another machine or in a container.
+		mayRun := byProcess != ended || hasOurName
 		switch {
 		case r != nil && identified:
 			r.Stock = true
 			return r, nil
-		case runs != ended || hasOurName: // the process of a server on another machine or in a container seems to have ended
+		case mayRun:
 			if locked == nil || r != nil { // a process may have two files; prefer the one with the URL
 				locked = d.lockedError(c, r)
 			}

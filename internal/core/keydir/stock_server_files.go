@@ -119,7 +119,7 @@ const clockSlack = 2 * time.Second
 // after the file was written and its command line does not run this directory's server. Both are required: the clock may have been set, and a
 // wrapper may hide the command line.
 func (d *Dir) judge(c processFile) verdict {
-	if c.pid == 0 {
+	if c.pid == 0 { // without a pid, only a reboot since the file was written shows that the server has ended
 		boot, ok := bootTime()
 		if ok && c.wrote.Add(clockSlack).Before(boot) {
 			return ended
@@ -133,24 +133,16 @@ func (d *Dir) judge(c processFile) verdict {
 	if !p.alive {
 		return ended
 	}
-	late := p.known && p.began.After(c.wrote.Add(clockSlack)) // the process started after the file was written
-	switch d.serves(p, c.exe) {
-	case yes:
-		if late {
-			return doubtful
-		}
-		return certain
-	case no:
-		if late {
-			return ended
-		}
+	startedLater := p.known && p.began.After(c.wrote.Add(clockSlack))
+	switch serves := d.serves(p, c.exe); {
+	case startedLater && serves == no: // another process has reused the pid
+		return ended
+	case startedLater || serves == no:
 		return doubtful
-	default:
-		if late {
-			return doubtful
-		}
-		return likely
+	case serves == yes:
+		return certain
 	}
+	return likely
 }
 
 // answer is yes, no or unknown.
@@ -162,7 +154,8 @@ const (
 	no
 )
 
-// serves reports whether a process's command line runs a stock server on a configuration of this directory.
+// serves reports whether a process's command line runs a stock server on a configuration of this directory. exe is the program name
+// in the name of a ports file, or "" for the pid file.
 func (d *Dir) serves(p process, exe string) answer {
 	switch {
 	case !p.known:

@@ -35,7 +35,7 @@ func (d *Dir) SystemClaims() *jwt.AccountClaims {
 func (d *Dir) MergedSystem(serverJWTs []string) (*jwt.AccountClaims, error) {
 	c := d.SystemClaims()
 	signed := d.Signed(d.system.Subject, serverJWTs)
-	last := time.Unix(max(c.IssuedAt, lastIssued(signed...)), 0)
+	last := time.Unix(max(c.IssuedAt, lastIssued(signed...)), 0) // stands in for now, so that the result depends only on the JWTs
 	for _, token := range signed {
 		if other := d.renewedIn(token); other != nil {
 			joinRenewals(c, other, last)
@@ -68,12 +68,12 @@ func (d *Dir) SystemAhead(serverJWTs []string) bool {
 		switch tag := revisionOf(token); {
 		case tag == own: // a program such as nsc keeps the revision when it changes the account
 			return lastIssued(token) > d.system.IssuedAt && d.renewedIn(token) == nil
-		case revisionNumber(tag) >= revisionNumber(own):
+		case revisionNumber(tag) >= revisionNumber(own): // another copy wrote this revision
 			return true
 		}
-		// An earlier release leaves no revision when it rotates the key.
-		trusted := slices.ContainsFunc(d.SystemSigners(), func(key string) bool { return ListsSigningKey(token, key) })
-		return !trusted && lastIssued(token) > d.system.IssuedAt
+		// A lower revision is ahead only if an earlier release has rotated the key. Such a JWT has no revision, a later date, and none of our keys.
+		listsOurKey := slices.ContainsFunc(d.SystemSigners(), func(key string) bool { return ListsSigningKey(token, key) })
+		return !listsOurKey && lastIssued(token) > d.system.IssuedAt
 	})
 }
 

@@ -213,37 +213,9 @@ func (d *Dir) DraftRenewal(serverJWTs []string, now time.Time, rand io.Reader) (
 	if err != nil {
 		return nil, err
 	}
-	signer, signing, err := newKey(nkeys.PrefixByteAccount, rand)
-	if err != nil {
+	r := &Renewal{Taken: taken}
+	if r.files, err = d.mintDue(c, now, rand); err != nil {
 		return nil, err
-	}
-	defer signer.Wipe()
-	r, users, o := &Renewal{Taken: taken, files: map[string][]byte{}}, d.systemUsers(), Options{Now: now, Rand: rand}
-	credsDue, rescueDue := d.dueIn(c, users, now)
-	for _, rel := range sorted.Keys(users) {
-		old := users[rel]
-		if c.SigningKeys.Contains(old.Issuer) { // the old key stays until its credentials have expired
-			recordExpiry(c, old.Issuer, old.Expires)
-		}
-		if credsDue && rel != rescueFile {
-			old.Pub.Allow.Add(d.extraPublish[rel]) // Add ignores ""
-			recordExpiry(c, signing, now.Unix()+old.Expires-old.IssuedAt)
-			if r.files[rel], err = mintLike(old, signer, o); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if rescueDue {
-		if former := d.Rescuers(); len(former) > 0 {
-			r.files[formerFile], _ = json.Marshal(former[0].Data) // bytes always encode
-		}
-		recordExpiry(c, signing, now.Add(rescueLifetime).Unix())
-		if r.files[rescueFile], err = mintRescue(SystemIssuer{c.Subject, signer}, o); err != nil {
-			return nil, err
-		}
-	}
-	if credsDue || rescueDue {
-		c.SigningKeys.Add(signing)
 	}
 	if u := d.admittedUser; u != nil { // a credential for repairs, which a key of its own has signed; see [Admit]
 		c.SigningKeys.Add(u.Issuer)
@@ -258,8 +230,47 @@ func (d *Dir) DraftRenewal(serverJWTs []string, now time.Time, rand io.Reader) (
 	return r, errors.Join(err, d.remove(probeFile))
 }
 
+// mintDue mints the system credentials that are due with a new signing key, and returns the files to write, by relative path. It adds that key
+// to c if anything was due. It also records in c until when the new key and the keys of the existing credentials are needed.
+func (d *Dir) mintDue(c *jwt.AccountClaims, now time.Time, rand io.Reader) (map[string][]byte, error) {
+	signer, signing, err := newKey(nkeys.PrefixByteAccount, rand)
+	if err != nil {
+		return nil, err
+	}
+	defer signer.Wipe()
+	minted := map[string][]byte{}
+	users, o := d.systemUsers(), Options{Now: now, Rand: rand}
+	credsDue, rescueDue := d.dueIn(c, users, now)
+	for _, rel := range sorted.Keys(users) {
+		old := users[rel]
+		if c.SigningKeys.Contains(old.Issuer) { // the old key stays until its credentials have expired
+			recordExpiry(c, old.Issuer, old.Expires)
+		}
+		if credsDue && rel != rescueFile { // if one file of creds/ is due, all are renewed
+			old.Pub.Allow.Add(d.extraPublish[rel]) // Add ignores ""
+			recordExpiry(c, signing, now.Unix()+old.Expires-old.IssuedAt)
+			if minted[rel], err = mintLike(old, signer, o); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if rescueDue {
+		if former := d.Rescuers(); len(former) > 0 { // keep a credential for a broker that misses this renewal
+			minted[formerFile], _ = json.Marshal(former[0].Data) // bytes always encode
+		}
+		recordExpiry(c, signing, now.Add(rescueLifetime).Unix())
+		if minted[rescueFile], err = mintRescue(SystemIssuer{c.Subject, signer}, o); err != nil {
+			return nil, err
+		}
+	}
+	if credsDue || rescueDue {
+		c.SigningKeys.Add(signing)
+	}
+	return minted, nil
+}
+
 // newestSystem returns the claims that a renewal starts from: the result of [Dir.MergedSystem], or the servers' claims if the servers are ahead.
-// diff lists how they differ from the directory's claims.
+// diff lists how the servers' newest JWT differs from the directory's JWT. It is empty if the servers are only behind.
 func (d *Dir) newestSystem(serverJWTs []string, now time.Time) (c *jwt.AccountClaims, diff []string, err error) {
 	if c, err = d.MergedSystem(serverJWTs); err != nil {
 		return nil, nil, err

@@ -84,9 +84,10 @@ func (e entries) markUntrusted(keys []string, versions ...entries) {
 	}
 }
 
-// joinUntrusted removes the signing keys that any version tags as untrusted, unless the directory itself has added them.
-func (m *threeWay) joinUntrusted(keys []string, last entries) {
-	m.next.markUntrusted(keys, last, m.onServers)
+// joinUntrusted puts into m.next the untrusted tags of last (the directory's JWT) and of the servers, and a tag for each key in untrust that they
+// still list. It adds the keys of all these tags to m.removed, so the merge drops them unless the directory's own claims have them.
+func (m *threeWay) joinUntrusted(untrust []string, last entries) {
+	m.next.markUntrusted(untrust, last, m.onServers)
 	for p := range m.next {
 		if key := untrustedKey(p); key != "" {
 			m.removed = append(m.removed, position{claim: signingKeys, name: key}.String())
