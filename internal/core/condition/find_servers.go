@@ -54,20 +54,22 @@ func addresses(d *keydir.Dir, namedOnly bool) (all []string, err error) {
 	return all, err
 }
 
-func noServer(f Facts, kind Kind) error           { return missedServers(f, kind, true) }
-func noConfiguredServer(f Facts, kind Kind) error { return missedServers(f, kind, false) }
+func noServer(f Facts, kind Kind) error           { return missedServers(f, kind, NoServer) }
+func noConfiguredServer(f Facts, kind Kind) error { return missedServers(f, kind, NoConfiguredServer) }
 
-// missedServers holds if the command reaches no server, and named says whether an earlier run has named some with --server.
-func missedServers(f Facts, kind Kind, named bool) error {
+// missedServers finds the condition c for a command that reaches no server. At most one of the two holds: NoServer if an earlier run has named
+// servers with --server, or else NoConfiguredServer. The servers of broker config count only for a kind that does not ignore NoConfiguredServer.
+func missedServers(f Facts, kind Kind, c Condition) error {
 	if f.Reaches != Nothing {
 		return nil
 	}
 	missed, err := addresses(f.Dir, true)
-	if err != nil || named != (len(missed) > 0) {
+	anyNamed := len(missed) > 0
+	if err != nil || (c == NoServer && !anyNamed) || (c == NoConfiguredServer && anyNamed) {
 		return err
 	}
 	if RuleOf(NoConfiguredServer, kind) != Ignore {
-		missed, _ = addresses(f.Dir, false) // the file has just been read
+		missed, _ = addresses(f.Dir, false) // adds the configured servers; the file has just been read
 	}
 	if len(missed) == 0 {
 		return nil

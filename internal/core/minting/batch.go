@@ -82,17 +82,28 @@ func (b *Batch) Mint(r Request) (*Minted, error) {
 			return kept, err
 		}
 	}
-	if stagedFile, ok := files.Leftover(r.Out); ok && r.KeyFile == "" { // a killed run may have recorded this key
-		retry := m // a copy: if the staged key cannot be used, m makes a new one
-		retry.seed, retry.key, _ = credential.ReadUserKey(stagedFile)
-		if retry.key != "" {
-			retry.resumed = true
-			if out, err := retry.mint(r); err == nil && b.isUnrevoked(retry.key) {
-				return out, nil
-			}
-		}
+	if resumed := b.mintWithStagedKey(m, r); resumed != nil {
+		return resumed, nil
 	}
 	return m.mint(r)
+}
+
+// mintWithStagedKey mints for the user key that a killed run staged for r.Out, because that run may have recorded the key. It returns nil if there
+// is no such key, if r names its own key file, or if the key is revoked or cannot be used.
+func (b *Batch) mintWithStagedKey(m run, r Request) *Minted {
+	stagedFile, ok := files.Leftover(r.Out)
+	if !ok || r.KeyFile != "" {
+		return nil
+	}
+	m.seed, m.key, _ = credential.ReadUserKey(stagedFile)
+	if m.key == "" {
+		return nil
+	}
+	m.resumed = true
+	if out, err := m.mint(r); err == nil && b.isUnrevoked(m.key) {
+		return out
+	}
+	return nil
 }
 
 func (b *Batch) isUnrevoked(user string) bool {
@@ -105,7 +116,8 @@ func (b *Batch) isUnrevoked(user string) bool {
 	return err == nil
 }
 
-// keepIfCurrent returns the file's credential if it still satisfies r, or else nil. To compare, it signs r again with the same user key.
+// keepIfCurrent returns the file's credential if it is on record, has enough time left, and grants what r asks for. To compare, it signs r again with
+// the same user key. It returns nil if the file needs a new credential, and a [RevokedError] if the user's own key was revoked.
 func (b *Batch) keepIfCurrent(r Request, existing *jwt.UserClaims) (*Minted, error) {
 	accounts, err := b.opened.accounts()
 	if err != nil {

@@ -56,19 +56,19 @@ func (m *run) checkServers(user *jwt.UserClaims, account string, scope *jwt.User
 	return nil
 }
 
-// breaksTemplate reports whether a server has another template for the signing key, and cannot fill it from the credential as well as
-// from the file that the credential would replace.
-func (m *run) breaksTemplate(user *jwt.UserClaims, onServer *jwt.AccountClaims, own *jwt.UserScope) bool {
-	scope := jwtplan.ScopeIn(onServer, user.Issuer)
-	if scope == nil || own == nil || reflect.DeepEqual(scope.Template, own.Template) {
+// breaksTemplate reports whether the new credential would work worse on a server than the file that it replaces. That can happen if the server has
+// another template for the signing key than the directory, and that template needs a tag which only the old credential has.
+func (m *run) breaksTemplate(user *jwt.UserClaims, onServer *jwt.AccountClaims, dirScope *jwt.UserScope) bool {
+	serverScope := jwtplan.ScopeIn(onServer, user.Issuer)
+	if serverScope == nil || dirScope == nil || reflect.DeepEqual(serverScope.Template, dirScope.Template) {
 		return false
 	}
 	existing := credential.ClaimsIn(m.Out)
 	if existing == nil || existing.Issuer != user.Issuer {
 		return false
 	}
-	_, before := inventory.Expand(scope.Template.Permissions, existing, onServer)
-	_, after := inventory.Expand(scope.Template.Permissions, user, onServer)
+	_, before := inventory.Expand(serverScope.Template.Permissions, existing, onServer)
+	_, after := inventory.Expand(serverScope.Template.Permissions, user, onServer)
 	return len(after.Refused) > len(before.Refused) || len(after.Dropped) > len(before.Dropped)
 }
 

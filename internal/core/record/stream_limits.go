@@ -21,8 +21,9 @@ func Adjustable(r *contract.Resource) bool {
 	return r.WhenFull != "" || updatableStream && bothLimitsFree
 }
 
-// Limited returns the contract with a space's stream limits applied. A stream keeps its max_bytes if the plane limits its size instead
-// (--shares), and keeps its max_age if it refuses new messages when it is full.
+// Limited returns the contract with a space's stream limits applied to each [Adjustable] stream. There are two exceptions. A stream keeps its
+// max_bytes if the plane limits its size instead (--shares). A stream whose when-full is refuse keeps its max_age, and if the space sets
+// max_bytes, the stream discards new messages in place of old ones.
 func Limited(c *contract.Contract, info keydir.SpaceInfo) *contract.Contract {
 	limits := info.Limits
 	if limits == (keydir.Limits{}) {

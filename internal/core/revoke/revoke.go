@@ -45,18 +45,21 @@ type Revocation struct {
 }
 
 // Users plans to revoke many users as [User] does, with one push of each account. With stop, it skips all users after the first failure.
+//
+// A revocation does not wait for other commands, so the plan may be out of date when it is applied. The change therefore builds the revocation set
+// again while the accounts are locked. After the push, it sets Err for each user who may still have a valid credential.
 func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space.Change, error) {
 	chosen, err := s.ChosenAccounts(account)
 	if err != nil {
 		return nil, err
 	}
 	everywhere := account == ""
-	planned, err := newResolver(s, chosen)
+	atPlan, err := newResolver(s, chosen)
 	if err != nil {
 		return nil, err
 	}
-	union := planned.resolveAll(all, stop)
-	set, err := revocationsOf(s, union, planned.records, chosen, everywhere)
+	union := atPlan.resolveAll(all, stop)
+	set, err := revocationsOf(s, union, atPlan.records, chosen, everywhere)
 	if err != nil || len(union.users) == 0 {
 		return nil, cmp.Or(err, all[0].Err)
 	}
@@ -68,7 +71,7 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 	if err != nil {
 		return nil, err
 	}
-	checkOtherSpaces := usersElsewhere(s, planned.records)
+	checkOtherSpaces := usersElsewhere(s, atPlan.records)
 	for _, r := range all {
 		r.Needed = r.isIn(set)
 		if s.Request.PlanOnly && r.Err == nil { // a real run searches after the push, so as not to delay the revocation
@@ -76,12 +79,12 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 		}
 	}
 	resolveAgain := func() (resolved, error) {
-		current, err := planned.refreshed() // apply may have given a name another key since the plan
+		current, err := atPlan.refreshed()
 		if err != nil {
 			return resolved{}, err
 		}
 		users := union
-		if current != planned {
+		if current != atPlan { // the listed users have changed, so apply may have given a name another key
 			users = current.resolveAll(all, stop)
 		}
 		set, err := revocationsOf(s, users, current.records, chosen, everywhere)
@@ -99,7 +102,7 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 			}
 		}
 		return nil
-	}), noteOtherCredentials(s, union, planned.records)
+	}), noteOtherCredentials(s, union, atPlan.records)
 }
 
 // isIn reports whether a revocation set revokes one of the user's keys.
@@ -138,8 +141,8 @@ func warnOfRecords(s *space.Space) {
 	}
 }
 
-// confirm fails if a user who was revoked by name may still log in, because a name covers only the keys that the directory knows. After a revocation
-// of all users in all accounts, confirm closes the unrecorded period, because the credentials whose records were lost are now revoked too.
+// confirm concludes a revocation after the push. A revocation of "*" in all accounts also covers the credentials whose records were lost, so it
+// closes the unrecorded period. A name covers only the keys that the directory knows, so confirm fails if that user may still log in.
 func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	done := "the recorded credentials of " + r.User + " are revoked"
 	allRevoked := r.User == jwt.All && everywhere

@@ -26,8 +26,8 @@ import (
 // Operator plans to replace the key that signs the directory's accounts. A server trusts the new key only after a restart with the
 // new configuration. The returned function unlocks the directory.
 //
-// If rootFile is set, the operator also gets a new root key, whose seed is written only to that file. If the root key was not offline
-// before, the new root key is the only change, and no server needs a restart.
+// If rootFile is set, the operator also gets a new root key, whose seed is written only to that file. If the old root key signs the accounts
+// itself, it stays as the signing key. The new root key is then the only change, and no server needs a restart.
 func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change, func(), error) {
 	d, err := keydir.Open(req.Dir)
 	if errors.Is(err, keydir.ErrNotMade) {
@@ -44,16 +44,17 @@ func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change
 		return nil, nil, err
 	}
 	s.Attach()
-	// The change stays empty if the root key goes offline for the first time. planRoot then adds the only step.
+	takeRoot := rootFile != ""
+	onlyRootChanges := takeRoot && d.OneOperatorKey() // the change then starts empty, and planRoot adds its only step
 	change := &space.Change{Plan: space.NewPlan(""), Reached: func() []string { return nil }, Apply: func() error { return nil }}
 	switch {
-	case rootFile == "" && d.RootOffline():
+	case !takeRoot && d.RootOffline():
 		err = exit.Refused(errors.New("the root key is offline, and a rotation replaces it too"),
 			"name a file for the new one with --take-root FILE")
-	case rootFile == "" || !d.OneOperatorKey(): // OneOperatorKey: the root key signs the accounts itself
+	case !onlyRootChanges:
 		change, err = planOperator(s)
 	}
-	if err == nil && rootFile != "" {
+	if err == nil && takeRoot {
 		err = planRoot(s, change, rootFile)
 	}
 	if err != nil {

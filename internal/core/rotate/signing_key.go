@@ -94,25 +94,35 @@ func AddKey(s *space.Space, account string) (*space.Change, error) {
 	var keyActions []provision.Action
 	for _, k := range keys {
 		act := planAddition(s, k)
-		if act.Action == provision.Create && (k.rotation == nil || !k.hasSeed) { // the key is not generated yet
-			agent, err := s.Agent()
-			if err != nil {
+		keyGenerated := k.rotation != nil && k.hasSeed
+		if act.Action == provision.Create && !keyGenerated {
+			if err := announceKey(s, k, actions); err != nil {
 				return nil, err
-			}
-			agentKey, err := agent.Reserve(keydir.ForSigning, keydir.SigningPurpose(k.account.Name)) // nil if the key will not be in the ssh-agent
-			if err != nil {
-				return nil, err
-			}
-			for i := range actions { // so the account's plan line lacks the key: add it
-				if actions[i].Account == k.name && actions[i].Action != provision.Refuse {
-					actions[i].Action, actions[i].Diff = provision.Update, append(actions[i].Diff,
-						"signing_keys: a new one beside "+k.account.Signing+agentSuffix(agentKey))
-				}
 			}
 		}
 		keyActions = append(keyActions, act)
 	}
 	return s.AccountChange(space.NewPlan(s.Name, append(keyActions, actions...)...), func() error { return addKeys(s, keys, accountPlan.Edit) }), nil
+}
+
+// announceKey adds the new key to its account's line in actions, which lacks it because only the change generates the key. If the key is to be in
+// the ssh-agent, announceKey reserves one there, so that the line can name it.
+func announceKey(s *space.Space, k *keyRotation, actions []provision.Action) error {
+	agent, err := s.Agent()
+	if err != nil {
+		return err
+	}
+	agentKey, err := agent.Reserve(keydir.ForSigning, keydir.SigningPurpose(k.account.Name)) // nil if the key will not be in the ssh-agent
+	if err != nil {
+		return err
+	}
+	for i := range actions {
+		if actions[i].Account == k.name && actions[i].Action != provision.Refuse {
+			actions[i].Action = provision.Update
+			actions[i].Diff = append(actions[i].Diff, "signing_keys: a new one beside "+k.account.Signing+agentSuffix(agentKey))
+		}
+	}
+	return nil
 }
 
 // planAddition returns the plan action for adding a key.

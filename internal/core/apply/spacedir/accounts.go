@@ -34,29 +34,35 @@ func (r *Rollout) planAccounts(edit space.AccountEdit) (*space.AccountPlan, erro
 		if err := r.planScopes(acc, r.serverClaims(acc)); err != nil {
 			return nil, err
 		}
-		label := s.AccountLabel(acc.Name)
-		if warning := keydir.RevocationsWarning(s.Dir, acc.Stored, acc.Spec.MaxJWT); warning != "" {
-			r.plan.Warn(apply.Note, apply.KindAccount, label, warning)
-		}
-		otherDiffs := slices.DeleteFunc(slices.Clone(acc.Diff), func(line string) bool {
-			return strings.HasPrefix(line, "signing_keys") || strings.HasPrefix(line, "revocations")
-		})
-		needsWrite := acc.Change != keydir.None || acc.NotPushed
-		if acc.NotPushed && len(otherDiffs) > 0 {
-			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(otherDiffs))
-		} else if needsWrite && !r.plan.Pending() { // no other line of the plan explains the change
-			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(acc.Action(s.Loaded).Diff))
-		}
-		// acc.Kept has a line for each claim that another program added.
-		if slices.ContainsFunc(acc.Kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {
-			r.plan.Warn(apply.Note, apply.KindAccount, label,
-				"another program added a signing key; it is kept, and the policy does not restrict its users")
-		}
+		r.noteAccount(acc)
 	}
 	return accountPlan, nil
 }
 
-// planSystem plans the keys of the profiles in the system account.
+// noteAccount adds the lines about an account as a whole to the plan. Profiles and users have lines of their own.
+func (r *Rollout) noteAccount(acc space.AccountState) {
+	label := r.space.AccountLabel(acc.Name)
+	if warning := keydir.RevocationsWarning(r.space.Dir, acc.Stored, acc.Spec.MaxJWT); warning != "" {
+		r.plan.Warn(apply.Note, apply.KindAccount, label, warning)
+	}
+	otherDiffs := slices.DeleteFunc(slices.Clone(acc.Diff), func(line string) bool {
+		return strings.HasPrefix(line, "signing_keys") || strings.HasPrefix(line, "revocations")
+	})
+	needsWrite := acc.Change != keydir.None || acc.NotPushed
+	if acc.NotPushed && len(otherDiffs) > 0 {
+		r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(otherDiffs))
+	} else if needsWrite && !r.plan.Pending() { // no other line of the plan explains the change
+		r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(acc.Action(r.space.Loaded).Diff))
+	}
+	// acc.Kept has a line for each claim that another program added.
+	if slices.ContainsFunc(acc.Kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {
+		r.plan.Warn(apply.Note, apply.KindAccount, label,
+			"another program added a signing key; it is kept, and the policy does not restrict its users")
+	}
+}
+
+// planSystem plans the keys of the profiles in the system account. A profile's credentials must be minted again if its key is replaced, which
+// also invalidates them, or if the profile has a new parameter.
 func (r *Rollout) planSystem() (*space.SystemEdit, error) {
 	s := r.space
 	usersOf := func(profile string) []keydir.Issued {
@@ -77,12 +83,12 @@ func (r *Rollout) planSystem() (*space.SystemEdit, error) {
 			r.plan.Warn(apply.Repair, apply.KindAccount, action.Name, "a server has another version of the system account, so it needs a push")
 			continue
 		}
-		_, name, _ := strings.Cut(action.Name, "/") // SPACE/PROFILE
-		if !r.planner.Edited(apply.KindProfile, r.planner.Renames.Of(name)) {
+		_, name, _ := strings.Cut(action.Name, "/")                           // the action's name ends in SPACE/PROFILE
+		if !r.planner.Edited(apply.KindProfile, r.planner.Renames.Of(name)) { // an edited profile has its lines in the plan already
 			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+action.Action+"d")
 		}
 		users := usersOf(name)
-		if keyReplaced := action.Action != provision.Update; keyReplaced { // its users' credentials stop working
+		if keyReplaced := action.Action != provision.Update; keyReplaced { // an update changes only the scope, and keeps the key
 			r.planner.Reissue(users, keyReplaced, "the profile gets another signing key")
 			r.plan.Logins.Ended = append(r.plan.Logins.Ended, slice.Map(users, changelog.LoginOf)...)
 		} else if added := apply.NewParams(r.old, s.Contract, name); added != "" {
@@ -111,7 +117,8 @@ func (r *Rollout) serverClaims(acc space.AccountState) (out []*jwt.AccountClaims
 	return out
 }
 
-// planScopes finds the keys whose scope changes, and counts their connected users.
+// planScopes adds to the plan how the scopes of an account's keys change, and which subscriptions and connections that affects. The change is
+// measured against the directory's JWT. Its effect on clients is measured against onServers, the versions that the servers enforce.
 func (r *Rollout) planScopes(acc space.AccountState, onServers []*jwt.AccountClaims) error {
 	changed := map[string]string{} // the profile of each changed signing key
 	scopes := map[string]jwtplan.Rescoped{}

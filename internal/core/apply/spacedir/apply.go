@@ -169,7 +169,8 @@ func (r *Rollout) Close() {
 	r.space.Close()
 }
 
-// lastApplied returns the policy that was last applied to a space, or nil if the space is new or only cotalctl provision space has deployed it.
+// lastApplied returns the policy that was last applied to a space. It returns nil if the space is new, or if cotalctl provision space has deployed
+// it from a policy. It refuses a space that was provisioned from any other contract, because apply cannot take that over.
 func lastApplied(rec record.Record) (*contract.Contract, error) {
 	if rec.Contract == "" {
 		return nil, nil
@@ -258,9 +259,10 @@ func (r *Rollout) planStores(stores *target.Stores, withoutStores []string) (rep
 	}
 	replicas = s.Info.Replicas
 	if err = stores.Compare(wanted, withoutStores); err == nil && !stores.Exist() {
-		replicas = wanted.Replicas
+		replicas = wanted.Replicas // Compare raises it if the cluster is large enough
 	}
-	r.checkStoreLimits(stores, replicas, err)
+	r.checkStoreLimits(stores, replicas)
+	r.noteAtLimit(err)
 	// In an urgent plan, Refuse turns err into a line of the plan. If Compare has failed, AssessUnseen judges the change without the stores.
 	return replicas, cmp.Or(stores.Refuse(err), stores.AssessUnseen(r.req.Offline))
 }

@@ -25,10 +25,10 @@ var whenLowered = map[string]string{
 	contract.LimitConsumers:   "consumers beyond it stay, but none can be added to their stream",
 }
 
-// planLimits warns of lowered limits, and refuses storage limits that the server cannot reserve.
+// planLimits warns of lowered limits. If the policy makes the server reserve more disk or memory, it also checks that the server has the room.
 func (r *Rollout) planLimits(all []space.AccountState) error {
-	total := map[string]int64{} // by limit: the sum over the accounts
-	added := map[string]int64{} // by limit: the largest increase in one account
+	total := map[string]int64{}        // by limit: the sum over the accounts
+	largestRaise := map[string]int64{} // by limit: the largest increase in one account
 	for _, acc := range all {
 		enforced := enforcedClaims(acc)
 		for key, limit := range r.space.Topology.Limits[acc.Name] {
@@ -38,16 +38,17 @@ func (r *Rollout) planLimits(all []space.AccountState) error {
 				r.plan.Warn(apply.Note, apply.KindAccount, acc.Name, "the limit on "+key+" is lowered: "+whenLowered[key])
 			}
 			total[key] = contract.Sum(total[key], max(oldLimit, limit.Value)) // the higher limit: an account that lowers its limit may be pushed last
-			added[key] = max(added[key], limit.Value-max(0, oldLimit))
+			largestRaise[key] = max(largestRaise[key], limit.Value-max(0, oldLimit))
 		}
 	}
 	for _, key := range sorted.Keys(space.StorageSetting) {
-		_, before := r.old.Reserved(key) // what the stores reserve in the accounts that have no such limit
-		_, after := r.space.Contract.Reserved(key)
-		grows := added[key] > 0 || (total[key] > 0 && after > before)
+		// The stores of an account without this limit reserve their own sizes, and so compete with the limits of the other accounts.
+		_, unlimitedBefore := r.old.Reserved(key)
+		_, unlimitedAfter := r.space.Contract.Reserved(key)
+		reservesMore := largestRaise[key] > 0 || (total[key] > 0 && unlimitedAfter > unlimitedBefore)
 		canAskServer := r.space.Dir != nil && !r.space.Request.Offline
-		if grows && canAskServer {
-			if err := r.checkRoom(key, total[key], added[key]); err != nil {
+		if reservesMore && canAskServer {
+			if err := r.checkRoom(key, total[key], largestRaise[key]); err != nil {
 				return err
 			}
 		}
@@ -69,7 +70,7 @@ func enforcedClaims(acc space.AccountState) *jwt.AccountClaims {
 
 // checkRoom compares the limits with the storage of a standalone server, which reserves every account's limits. If the limits do not fit, the server
 // still accepts the JWT, but keeps the old limits, and after a restart leaves the account without JetStream.
-func (r *Rollout) checkRoom(key string, total, added int64) error {
+func (r *Rollout) checkRoom(key string, total, largestRaise int64) error {
 	rooms, err := space.StandaloneRooms(r.space)
 	if err != nil || rooms == nil {
 		return err
@@ -79,7 +80,7 @@ func (r *Rollout) checkRoom(key string, total, added int64) error {
 	limited, unlimited := r.space.Contract.Reserved(key) // bytes that the stores reserve, in accounts with and without this limit
 	room := rooms[key]
 	atStart := contract.Sum(total, otherSpaces, max(unlimited, room.Reserved-limited)) // what the server reserves after a restart
-	atPush := contract.Sum(room.Reserved, added)                                       // what it reserves when it gets the new JWT
+	atPush := contract.Sum(room.Reserved, largestRaise)                                // what it reserves when it gets the new JWT
 	// Equal is too much: for an account that had no limit, the server wants one byte more.
 	if need := max(atStart, atPush); need >= room.Max {
 		r.plan.Warn(apply.Refused, apply.KindPolicy, r.space.Name, fmt.Sprintf("refused: the server would reserve %d bytes of %s for the limits of all "+
@@ -89,8 +90,8 @@ func (r *Rollout) checkRoom(key string, total, added int64) error {
 	return err
 }
 
-// checkStoreLimits refuses replicas and new stores that exceed a limit. failure is the error from comparing the stores, or nil.
-func (r *Rollout) checkStoreLimits(stores *target.Stores, replicas int, failure error) {
+// checkStoreLimits refuses replicas and new stores that exceed a limit.
+func (r *Rollout) checkStoreLimits(stores *target.Stores, replicas int) {
 	for _, p := range r.space.Contract.Overruns(int64(replicas)) {
 		r.plan.Warn(apply.Refused, apply.KindStream, "streams and buckets", "refused: "+p.What)
 	}
@@ -100,8 +101,13 @@ func (r *Rollout) checkStoreLimits(stores *target.Stores, replicas int, failure 
 				"raise its limit on streams, or delete one that is not in the policy", account, n, limit.Value))
 		}
 	}
+}
+
+// noteAtLimit tells the plan whether an account's limit may be why the stores could not be compared. The plan is then urgent: the accounts are
+// applied in spite of the failure, or else the limit could never be raised.
+func (r *Rollout) noteAtLimit(failure error) {
 	hadLimits := r.old != nil && r.old.Topologies[0].Limits != nil
-	if failure != nil && hadLimits { // tell the plan whether a limit may be why the stores cannot be reached
+	if failure != nil && hadLimits {
 		accountChanges := slices.ContainsFunc(r.planner.Diff, func(i apply.Item) bool { return i.Kind == apply.KindAccount })
 		r.plan.AtLimit = connect.AccountFull(failure) || accountChanges
 	}

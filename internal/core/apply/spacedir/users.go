@@ -80,8 +80,9 @@ func (r *Rollout) readAccounts() error {
 	return nil
 }
 
-// planUsers decides which credentials to issue and which to revoke. It returns the listed users' credentials that were revoked by hand.
-func (r *Rollout) planUsers() (revoked map[string]bool, err error) {
+// planUsers decides which credentials to issue and which to revoke. It returns the listed users' credentials that were revoked by hand before
+// the plan, so that [Rollout.writeListedUsers] can recognize a later revocation.
+func (r *Rollout) planUsers() (revokedBefore map[string]bool, err error) {
 	if u, listed := apply.SystemUser(r.planner.Req.Policy); listed {
 		return nil, &problem.Problem{Pos: u.Pos, What: "user " + u.Name + " is in the system account, where a space directory lists no users",
 			Hint: "make its credentials with cotalctl mint"}
@@ -95,11 +96,11 @@ func (r *Rollout) planUsers() (revoked map[string]bool, err error) {
 	if fileMissing && !r.req.Force {
 		return nil, exit.Refused(errors.New("users.json is missing, so the listed users' credentials cannot be revoked"), keydir.LostRosterHint)
 	}
-	revoked = map[string]bool{}
-	r.planner.LosesRenewals = true // a restore can drop the record of a renewal, so a revocation must be dated now to cover it
+	revokedBefore = map[string]bool{}
 	for _, user := range roster.Users {
-		revoked[minted.ID(user.Newest())] = user.Revoked
+		revokedBefore[minted.ID(user.Newest())] = user.Revoked
 	}
+	r.planner.LosesRenewals = true // a restore can drop the record of a renewal, so a revocation must be dated now to cover it
 	// Bring the roster up to date before PlanUsers compares it with the policy.
 	r.planner.RenameUsers(roster)
 	r.planner.KeepUnrevoked() // puts back the users that a killed run removed but did not revoke
@@ -112,7 +113,7 @@ func (r *Rollout) planUsers() (revoked map[string]bool, err error) {
 	if err := r.planner.RecoverUsers(unrecorded); err != nil { // puts back the credentials that were delivered in that period
 		return nil, err
 	}
-	return revoked, r.planner.PlanUsers()
+	return revokedBefore, r.planner.PlanUsers()
 }
 
 // readListedUsers reads the record of the listed users, and the servers' account JWTs, which may have revocations that the directory lacks.
@@ -182,7 +183,8 @@ func (r *Rollout) issueUsers() error {
 	return target.InTurn(r.writeListedUsers, r.planner.WriteFiles, r.planner.RemoveEndedFiles)
 }
 
-// writeListedUsers saves the listed users, and keeps the revocations made since the plan. It fails if a new credential would undo one of them.
+// writeListedUsers saves the listed users. cotalctl revoke does not wait for apply, so it may have revoked a user since the plan. That user stays
+// revoked, and the run fails if it was about to give the user a new credential.
 func (r *Rollout) writeListedUsers() error {
 	s, p := r.space, r.planner
 	return s.Update(func(accounts.Locked) error {
@@ -195,10 +197,12 @@ func (r *Rollout) writeListedUsers() error {
 			if !revokedSincePlan {
 				continue
 			}
-			if slices.ContainsFunc(p.Orders, func(o jwtplan.UserOrder) bool { return o.Name == p.Renames.Of(name) }) {
+			newName := p.Renames.Of(name)
+			getsCredential := slices.ContainsFunc(p.Orders, func(o jwtplan.UserOrder) bool { return o.Name == newName })
+			if getsCredential {
 				return exit.Refused(fmt.Errorf("user %s was revoked while this command ran; no credential was written", name), "run it again")
 			}
-			if user := p.Roster.Users[p.Renames.Of(name)]; user != nil {
+			if user := p.Roster.Users[newName]; user != nil {
 				user.Revoked = true
 			}
 		}
