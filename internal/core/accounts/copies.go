@@ -16,8 +16,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// RefreshCopies updates the account JWTs that nsc pull has copied into an operator's folder, so that the next nsc push undoes nothing. An
-// edited copy keeps its edits, and gets only the revocation set. RefreshCopies returns the names of the edited accounts.
+// RefreshCopies updates the account JWTs that nsc pull has copied into an operator's folder, so that the next nsc push undoes nothing. A copy
+// is replaced by the directory's JWT. But a copy with changes that the directory has not merged keeps them, and gets only the revocations and
+// key removals. RefreshCopies returns the names of the accounts with such a copy, unless the servers had that copy at the last read.
 func (w *Writer) RefreshCopies(ctx context.Context, store string) (edited []string, err error) {
 	unlock, err := keydir.AwaitPushes(ctx, w.Dir, w.Wait)
 	if err != nil {
@@ -46,11 +47,10 @@ func (w *Writer) RefreshCopies(ctx context.Context, store string) (edited []stri
 				return edited, fmt.Errorf("its copy of account %s is signed with a key that the directory does not know", a.Name)
 			}
 			base = copied
-			if !slices.Contains(w.lastRead(a.Public), copied) {
+			if unpushed := !slices.Contains(w.lastRead(a.Public), copied); unpushed {
 				edited = append(edited, a.Name)
 			}
 		}
-		// Add the revocations and key removals to base, and change nothing else.
 		next, err := w.Dir.DenyOnly(a, []string{base}, w.revocationSet.Users[a.Public], w.revocationSet.Signers[a.Public], w.Now())
 		if err == nil && next != copied {
 			err = files.Replace(path, []byte(next))

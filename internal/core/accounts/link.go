@@ -29,7 +29,7 @@ type Link struct {
 	noFull     bool                // no server listens for lookups
 	caches     map[string]bool     // the ids of the servers that have answered a push; true for those with a cache resolver
 	signers    map[string][]string // the issuers of the JWTs that were last read, by account
-	patience   time.Duration       // see [Link.wait]
+	patience   time.Duration       // replaces the short first value of [Link.wait] if it is longer
 	latestDate time.Time           // the latest iat that was pushed to servers which refuse an older JWT
 	listener   *nats.Conn
 	pushes     chan *nats.Msg

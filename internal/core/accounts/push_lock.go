@@ -26,9 +26,9 @@ import (
 // drop it if the run is killed. Runs that share a directory first take a file lock, so only one of them asks the servers.
 type pushLock struct {
 	*Writer
-	ticket string // identifies this run; older tickets sort first
-	unlock func() // nil without the directory's lock
-	subs   []*nats.Subscription
+	ticket string               // identifies this run; older tickets sort first
+	unlock func()               // nil without the directory's lock
+	subs   []*nats.Subscription // this run's claim, one for each link; nil exactly while the run makes no claim
 
 	saveTime time.Duration // how long the run keeps the lock while it saves a shared state; see guard
 }
@@ -55,14 +55,15 @@ func (r *otherRun) refusal() error {
 		"resume or end that command, and run this one again")
 }
 
-// acquire returns nil once no other run claims the lock. If one run keeps it for longer than patience, acquire returns that run.
-func (p *pushLock) acquire(ctx context.Context, patience time.Duration) *otherRun {
+// acquire returns nil once this run claims the lock and no other run does. Of several runs that claim it, the oldest keeps its claim, and the
+// others withdraw theirs until it has finished. acquire waits up to maxHold for each other run, and then gives up and returns that run.
+func (p *pushLock) acquire(ctx context.Context, maxHold time.Duration) *otherRun {
 	if len(p.remote()) == 0 {
 		return nil
 	}
 	if p.unlock == nil {
 		var err error
-		p.unlock, err = keydir.AwaitPushes(ctx, p.Dir, patience)
+		p.unlock, err = keydir.AwaitPushes(ctx, p.Dir, maxHold)
 		if errors.Is(err, keydir.ErrLocked) { // other errors: rely on the subscriptions
 			return &otherRun{from: "this machine"}
 		}
@@ -75,15 +76,15 @@ func (p *pushLock) acquire(ctx context.Context, patience time.Duration) *otherRu
 		if oldest == nil && p.subs != nil {
 			return nil
 		}
-		if oldest == nil { // this run had stepped back, so it claims the lock and checks again
+		if oldest == nil { // this run had withdrawn its claim, so it claims the lock and checks again
 			p.subscribe(ctx)
 			continue
 		}
-		if !seen[oldest.ticket] { // the queue has advanced
+		if !seen[oldest.ticket] { // the wait starts anew for each run
 			seen[oldest.ticket] = true
-			end = time.Now().Add(patience)
+			end = time.Now().Add(maxHold)
 		}
-		if oldest.ticket < p.ticket { // step back for an older run
+		if oldest.ticket < p.ticket { // the other run is older, and goes first
 			p.unsubscribe(ctx)
 		} else {
 			p.subscribe(ctx)
@@ -160,7 +161,8 @@ func (p *pushLock) unsubscribe(ctx context.Context) {
 	}
 }
 
-// oldestOtherRun returns nil if no other run claims the lock. If the servers cannot be asked, only the directory's lock protects a push.
+// oldestOtherRun returns nil if no other run claims the lock. If only some servers answer, it assumes such a run on the others. If the servers
+// cannot be asked at all, it assumes none, and only the directory's lock protects a push.
 func (p *pushLock) oldestOtherRun(ctx context.Context) (oldest *otherRun) {
 	for _, l := range p.remote() {
 		var listed []census.Connection

@@ -108,18 +108,19 @@ func (c *pushRun) pushUnderLock(lock *pushLock) error {
 		}
 	}
 	for end := time.Now().Add(c.Timeout); ; {
-		if other != nil { // wait for the other run, for a short time even after the end
+		if other != nil { // wait for the other run until end, but at least for a quarter of the timeout
 			other = lock.acquire(c.ctx, max(time.Until(end), c.Timeout/4))
 		}
-		if other != nil { // it still has the lock
+		if other != nil { // it still has the lock, and may undo the push
 			c.Lost = other.refusal()
-			if !c.NoWait { // the command's next steps need the accounts; only a revocation continues with the other brokers
-				return cmp.Or(c.ctx.Err(), c.Lost)
+			if c.NoWait { // a revocation only records that, and continues with the other brokers
+				return c.ctx.Err()
 			}
-			return c.ctx.Err()
+			return cmp.Or(c.ctx.Err(), c.Lost) // any other command fails, because its next steps need the accounts
 		}
 		var err error
-		if other, err = c.pushMissing(lock); other == nil {
+		other, err = c.pushMissing(lock)
+		if other == nil { // no other run has claimed the lock meanwhile, so the result holds
 			return err
 		}
 	}

@@ -37,7 +37,8 @@ func (v Versions) Only(token string) bool {
 	return len(v.Silent) == 0 && slices.Equal(v.All(), []string{token})
 }
 
-// Read asks the servers which JWTs of an account they store and enforce.
+// Read asks the servers which JWTs of an account they store and enforce. It needs a full resolver or l.Doctor, and uses both if it can. It also
+// remembers who has signed those JWTs, which [Link.CheckTrusts] needs before a push.
 func (l *Link) Read(ctx context.Context, account string) (v Versions, err error) {
 	if l.Local != nil {
 		token, err := l.Local.LookupAccount(ctx, account)
@@ -45,25 +46,35 @@ func (l *Link) Read(ctx context.Context, account string) (v Versions, err error)
 	}
 	defer func() { l.recordSigners(account, v.All()) }()
 	v.Stored, err = l.lookUp(ctx, account)
-	failed := err != nil && !l.noFull // without a full resolver, no answer to a lookup is expected
-	if failed || l.Doctor == nil {
+	lookupFailed := err != nil && !l.noFull // without a full resolver, no answer to a lookup is expected
+	if lookupFailed || l.Doctor == nil {
 		return v, err
 	}
-	// A cache may have an old JWT of an account that its server has not loaded. No server can load an account that the full resolvers lack.
-	someCaches := len(v.Stored) < len(l.Servers)
-	loadFirst := l.noFull || someCaches && slices.Max(v.Stored) != "" // Max is "" if no resolver has the account
+	loadFirst := l.mustLoad(v.Stored)
 	v.Enforced, err = l.enforcedJWTs(ctx, account, loadFirst)
-	if _, denied := errors.AsType[*provision.DeniedError](err); denied && !l.noFull { // a contract may not allow its doctor this request
+	_, denied := errors.AsType[*provision.DeniedError](err)
+	if denied && !l.noFull { // a contract may not allow its doctor this request, so the stored JWTs must do
 		return Versions{Stored: v.Stored}, nil
 	}
 	v.Silent = l.silent(v.Enforced)
-	if !loadFirst {
+	if !loadFirst { // "" then means only that the server has not loaded the account yet; after a load, it means that the server cannot find it
 		maps.DeleteFunc(v.Enforced, func(_, token string) bool { return token == "" })
 	}
 	return v, err
 }
 
-// lookUp returns one JWT for each server with a full resolver.
+// mustLoad reports whether the servers must load an account before they are asked what they enforce. stored is the result of lookUp. A server
+// with a cache resolver answers no lookup, and shows the JWT in its cache, which may be old, only after it has loaded the account.
+func (l *Link) mustLoad(stored []string) bool {
+	if l.noFull {
+		return true
+	}
+	someHaveCache := len(stored) < len(l.Servers)
+	return someHaveCache && slices.Max(stored) != "" // Max is "" if no full resolver has the account, and then no server can load it
+}
+
+// lookUp returns one JWT for each server with a full resolver. Only a lookup shows how many such servers there are, so lookUp keeps that number:
+// the next lookup then ends as soon as that many have answered. If there is none, it closes the listener, for the reason given at [Link.Listen].
 func (l *Link) lookUp(ctx context.Context, account string) (serverJWTs []string, err error) {
 	err = l.gather(ctx, sysapi.Lookup(account), nil, lookupQuiet, func(body []byte) (bool, error) {
 		serverJWTs = append(serverJWTs, string(body))
@@ -81,7 +92,8 @@ func (l *Link) lookUp(ctx context.Context, account string) (serverJWTs []string,
 	return serverJWTs, nil
 }
 
-// enforcedJWTs returns the JWT that each server enforces, by server id: "" if the server has not loaded the account.
+// enforcedJWTs returns the JWT that each server enforces, by server id: "" if the server has not loaded the account. With loadFirst, every
+// server first tries to load it.
 func (l *Link) enforcedJWTs(ctx context.Context, account string, loadFirst bool) (map[string]string, error) {
 	if loadFirst {
 		if err := l.load(ctx, account); err != nil {
@@ -139,7 +151,7 @@ func (l *Link) allAnswered(answered map[string]string) bool {
 
 // Enforced returns the JWT that each server applies to the account's next client, by server id: "" if it does not know the account.
 func (l *Link) Enforced(ctx context.Context, account string) (map[string]string, error) {
-	l.patience = l.Doctor.Opts.Timeout
+	l.patience = l.Doctor.Opts.Timeout // give slow servers the whole timeout, and not the short first wait
 	const loadFirst = true
 	serverJWTs, err := l.enforcedJWTs(ctx, account, loadFirst)
 	l.recordSigners(account, sorted.Values(serverJWTs))

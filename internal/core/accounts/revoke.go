@@ -58,7 +58,8 @@ func (r Locked) revokeDeferred(set keydir.RevocationSet) error {
 	}
 	for _, m := range listedUsers.Users {
 		newest := m.Newest()
-		if all := set.Users[newest.Account][jwt.All]; all > 0 && newest.IssuedAt > all {
+		allRevokedAt := set.Users[newest.Account][jwt.All] // the date of "*"; 0 if the set does not revoke it
+		if allRevokedAt > 0 && newest.IssuedAt > allRevokedAt {
 			set.Users[newest.Account].Revoke(newest.User, r.w.Now())
 		}
 	}
@@ -84,7 +85,8 @@ func (r Locked) revoke(set keydir.RevocationSet) error {
 	}
 	for _, a := range all {
 		serverJWTs := w.lastRead(a.Public)
-		if len(set.Users[a.Public])+len(set.Signers[a.Public]) == 0 || w.Dir.CheckCurrent(a, serverJWTs) != nil {
+		unaffected := len(set.Users[a.Public]) == 0 && len(set.Signers[a.Public]) == 0
+		if unaffected || w.Dir.CheckCurrent(a, serverJWTs) != nil {
 			continue
 		}
 		if _, _, err := r.Ensure(RevocationSpec(a, set, serverJWTs, w.Now())); err != nil {
@@ -122,9 +124,10 @@ func (r Locked) stopRenewals(set keydir.RevocationSet) error {
 			m.Removed = false // it is now revoked by hand, and not only by a restore
 		}
 	}
-	for _, i := range listedUsers.Ended { // a former credential, which a killed apply may have been about to replace
-		if listedUsers.Users[i.Name] == nil && slices.Contains(set.Keys, i.User) {
-			listedUsers.Users[i.Name] = &keydir.Member{Issued: []keydir.Issued{i}, Revoked: true}
+	// A killed apply may have ended a user's credential without issuing the next. A revoked entry keeps the next apply from issuing it.
+	for _, former := range listedUsers.Ended {
+		if listedUsers.Users[former.Name] == nil && slices.Contains(set.Keys, former.User) {
+			listedUsers.Users[former.Name] = &keydir.Member{Issued: []keydir.Issued{former}, Revoked: true}
 		}
 	}
 	if err := w.Dir.WriteRoster(w.Space, listedUsers, w.Now()); err != nil {

@@ -94,15 +94,12 @@ func gainsOf(allow compile.Grant, near []Excess, a []compile.Grant) (gains []Gai
 				allowed = append(allowed, g.Entry.Pattern)
 			}
 		}
-		wasAllowed := subject.CoveredBy(part, slices.Concat(e.Except, allowed))
-		if wasAllowed && subject.CoveredBy(part, slices.Concat(e.Except, denied)) { // the denies above explain all of it
-			continue
+		switch {
+		case !e.coveredBy(part, allowed): // a never allowed some of the part
+			gains = addGain(gains, Gain{Allow: allow})
+		case !e.coveredBy(part, denied): // a allowed all of it, and the denies that match do not explain why a lacks it
+			gains = addGain(gains, Gain{Allow: allow, Deny: e.denyOfSubscription(part, a)})
 		}
-		var deny *compile.Grant
-		if wasAllowed {
-			deny = e.denyOfSubscription(part, a)
-		}
-		gains = addGain(gains, Gain{Allow: allow, Deny: deny})
 	}
 	return gains
 }
@@ -117,13 +114,19 @@ func (e Excess) denyOfSubscription(part subject.Pattern, a []compile.Grant) *com
 			continue
 		}
 		allow, _ := reach(permissionsOf(slices.Concat(a[:i], kept)), e.Dir, e.WitnessQueue)
-		if subject.CoveredBy(part, slices.Concat(e.Except, allow)) {
+		if e.coveredBy(part, allow) {
 			return &a[i]
 		}
 	}
 	return nil
 }
 
+// coveredBy reports whether the patterns match every subject of part that is not an exception of the excess.
+func (e Excess) coveredBy(part subject.Pattern, patterns []subject.Pattern) bool {
+	return subject.CoveredBy(part, slices.Concat(e.Except, patterns))
+}
+
+// addGain adds a gain, unless there is one with the same deny already.
 func addGain(gains []Gain, g Gain) []Gain {
 	if slices.ContainsFunc(gains, func(had Gain) bool { return had.Deny == g.Deny }) {
 		return gains

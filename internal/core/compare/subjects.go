@@ -57,7 +57,7 @@ func subtract(from []region, allow, deny []subject.Pattern) (rest []region) {
 	return rest
 }
 
-// reach returns the subjects that a user can publish, or receive in a queue group ("" for none).
+// reach returns the subjects that a user can publish, or receive in a queue group ("" for none): those that match allow and do not match deny.
 func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny []subject.Pattern) {
 	list := p.List(dir)
 	applies := func(e subject.Entry) bool {
@@ -74,20 +74,21 @@ func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny [
 	if list.Open() { // no allow list restricts it
 		return []subject.Pattern{">"}, deny
 	}
-	refusePlain := slices.Clone(deny) // if an entry with a queue matches a subject, entries without one admit no queue group
+	// If an allow with a queue matches a subject, the allows without one admit no queue group to it. For them, it acts like a deny.
+	refused := slices.Clone(deny)
 	for _, e := range list.Allow {
 		if e.Queue != "" && queue != "" {
-			refusePlain = append(refusePlain, e.Pattern)
+			refused = append(refused, e.Pattern)
 		}
 	}
-	refused := subject.TableOf(refusePlain).Overlapping
+	deniesWithoutQueue := subject.TableOf(refused).Overlapping
 	denies := subject.TableOf(deny).Overlapping
 	for _, e := range list.Allow {
 		switch {
 		case dir == subject.Pub:
 			allow = append(allow, e.Pattern)
 		case e.Queue == "":
-			allow = append(allow, widestSubscription(e.Pattern, refused(e.Pattern))...)
+			allow = append(allow, widestSubscription(e.Pattern, deniesWithoutQueue(e.Pattern))...)
 		case applies(e):
 			allow = append(allow, widestSubscription(e.Pattern, denies(e.Pattern))...)
 		}
@@ -103,7 +104,7 @@ func widestSubscription(entry subject.Pattern, refused []subject.Pattern) []subj
 		return nil
 	}
 	tokens := entry.Tokens()
-	if last := len(tokens) - 1; tokens[last] == ">" {
+	if last := len(tokens) - 1; tokens[last] == ">" { // spell ">" as one "*" for each token that text has in its place
 		tokens = append(tokens[:last], slices.Repeat([]string{"*"}, subject.Pattern(text).NumTokens()-last)...)
 	}
 	return []subject.Pattern{subject.Widen(subject.Pattern(strings.Join(tokens, ".")))}

@@ -35,7 +35,7 @@ func Adopt(s *space.Space) (*space.Change, error) {
 		stored[name], serverJWTsOf[name] = a, serverJWTs
 		superseded = cmp.Or(superseded, s.Dir.CheckCurrent(a, serverJWTs))
 	}
-	if !errors.Is(superseded, keydir.ErrSuperseded) {
+	if !errors.Is(superseded, keydir.ErrSuperseded) { // it is nil, or another error of the check
 		return adoption(s, nil, s.Servers.PushAndVerify), superseded
 	}
 	since := s.Env.Now() // becomes the time of the directory's oldest account JWT; later credentials may be unknown
@@ -91,7 +91,8 @@ func adopt(s *space.Space, since time.Time, removedKeys []string) error {
 	return accountPlan.Sync()
 }
 
-// replaceRemovedKeys rotates an account's signing key, in the directory only, until none of its unscoped keys is in removedKeys.
+// replaceRemovedKeys rotates an account's signing key, in the directory only, until none of its unscoped keys is in removedKeys. That can take
+// two rounds: the first finishes a rotation that is in progress, and the servers may have dropped that rotation's new key too.
 func replaceRemovedKeys(s *space.Space, specs *space.SpecBuilder, name string, removedKeys []string) error {
 	for {
 		account, err := s.Account(name)
@@ -111,7 +112,8 @@ func replaceRemovedKeys(s *space.Space, specs *space.SpecBuilder, name string, r
 		if spec.Rotation, err = s.Dir.BeginRotation(spec.AccountSpec); err != nil {
 			return err
 		}
-		for _, spec.DropOld = range []bool{false, true} { // first add the new key, then drop the old one
+		for _, dropOld := range []bool{false, true} { // first add the new key, then drop the old one
+			spec.DropOld = dropOld
 			if err := space.WriteAccounts(s, spec); err != nil {
 				return err
 			}

@@ -47,7 +47,9 @@ func FitsOn(s *space.Space, to ImportRequest, streams Inventory) (map[string]str
 		return nil, err
 	}
 	sameBroker := slices.ContainsFunc(sorted.Keys(ServerNames(s)), func(id string) bool { return ServerNames(dest)[id] != "" })
-	if progress.Before == nil && !sameBroker { // the move itself drops an old copy of the space, and refuses to stay on the same broker
+	hasOldCopy := progress.Before != nil
+	// In these two cases the accounts are on the servers already, and the move handles that: it drops an old copy, and refuses the same broker.
+	if !hasOldCopy && !sameBroker {
 		if err := i.checkAccounts(); err != nil {
 			return nil, err
 		}

@@ -56,7 +56,7 @@ func (i *importer) saveProgress(stage int) error {
 
 // markMigrating writes restoring.json, the contract, and then the space's record with the migrating mark. The contract comes before the record
 // because a starting broker loads the contract of every record.
-func (i *importer) markMigrating() (err error) {
+func (i *importer) markMigrating() error {
 	s := i.space
 	for _, public := range sorted.Keys(i.Bundle.Seeds) { // note the seeds that the restore adds, so that an undo can remove them
 		if had, err := s.Dir.HasSeed(public); err != nil {
@@ -68,22 +68,29 @@ func (i *importer) markMigrating() (err error) {
 	if err := i.saveProgress(keydir.RestoreFiles); err != nil {
 		return err
 	}
-	folder, replicas := filepath.Join(s.Dir.Path(), "spaces", s.Name), s.Info.Replicas
-	relative, inSpaceFolder := strings.CutPrefix(s.Info.Contract, "./")
-	switch {
-	case i.progress.Keep:
+	replicas := s.Info.Replicas // the number that the plan has chosen, which applies even if the directory's record wins
+	if i.progress.Keep {
 		s.Info = *i.progress.Before
-	case inSpaceFolder:
-		s.Info.Contract, err = copyContract(i.Bundle, relative, folder)
-	case record.ManagedByApply(record.Record{SpaceInfo: s.Info, Space: s.Name}):
-		_, err = copyContract(i.Bundle, filepath.Base(s.Info.Contract), folder)
-	}
-	if err != nil {
+	} else if err := i.extractContract(); err != nil {
 		return err
 	}
 	s.Info.Away = i.progress.Mark // the migrating mark
 	s.Info.Replicas = replicas
 	return s.WriteRecord()
+}
+
+// extractContract writes the backup's contract or policy into the space's folder. A built-in contract needs no file.
+func (i *importer) extractContract() (err error) {
+	s := i.space
+	folder := filepath.Join(s.Dir.Path(), "spaces", s.Name)
+	relative, inSpaceFolder := strings.CutPrefix(s.Info.Contract, "./")
+	switch {
+	case inSpaceFolder: // the record gets the contract's new path
+		s.Info.Contract, err = copyContract(i.Bundle, relative, folder)
+	case record.ManagedByApply(record.Record{SpaceInfo: s.Info, Space: s.Name}): // a policy has the same path in every directory
+		_, err = copyContract(i.Bundle, filepath.Base(s.Info.Contract), folder)
+	}
+	return err
 }
 
 // unpack writes the backup's files and blocks the accounts. It blocks new accounts first, since server.conf may preload them once they are written.
@@ -252,10 +259,12 @@ func UndoImport(env *space.Env, req space.Request) error {
 	return undo(s, progress)
 }
 
-// undo removes what a restore has created. Servers do not allow deleting an account, so a new space's accounts stay there, blocked.
+// undo removes what a restore has created. A new space leaves the directory, but its accounts stay on the servers, blocked, because servers do not
+// allow deleting an account. A space that the directory had before gets its earlier mark back, and admits clients again if it had no mark.
 func undo(s *space.Space, progress *keydir.Restoring) error {
 	if progress.Stage >= keydir.RestoreStreams {
-		interrupted := progress.Stage == keydir.RestoreStreams
+		interrupted := progress.Stage == keydir.RestoreStreams // the servers may still be restoring streams for a killed run
+		// Record first that no stream is restored, so that a run after a kill does not rely on a deleted one.
 		progress.Stage, progress.Done = keydir.RestoreStreams, nil
 		if err := s.Dir.NoteRestoring(s.Name, progress); err != nil {
 			return err

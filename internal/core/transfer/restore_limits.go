@@ -15,8 +15,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// checkLimits fails if a standalone server cannot reserve the storage limits of the accounts: it would leave them without JetStream. checkLimits
-// divides the remaining storage among the accounts that have a limit, and returns the share of one account.
+// checkLimits fails if a standalone server cannot reserve the storage limits of the accounts: it would leave them without JetStream. Otherwise it
+// divides the remaining storage among the accounts that have a limit, and returns the share of one account, for disk and for memory. While it
+// restores the streams, the run may raise an account's limit by that share; see [roomFor].
 func (i *importer) checkLimits(js *doctor.JetStream) (spare map[string]int64, err error) {
 	claims := i.claims()
 	if i.progress.Keep { // the directory's accounts win over the backup's
@@ -40,11 +41,11 @@ func (i *importer) checkLimits(js *doctor.JetStream) (spare map[string]int64, er
 		if err != nil {
 			return nil, err
 		}
-		taken, _ := space.SumOfLimits(others, key)
-		if isNewSpace { // otherwise the reserved bytes include the space's own
-			taken = max(taken, rooms[key].Reserved)
+		takenByOthers, _ := space.SumOfLimits(others, key)
+		if isNewSpace { // all that the server has reserved is then for others; otherwise it includes the space's own bytes
+			takenByOthers = max(takenByOthers, rooms[key].Reserved)
 		}
-		left := space.Room(rooms[key].Max, used, uint64(taken))
+		left := space.Room(rooms[key].Max, used, uint64(takenByOthers))
 		if needed > max(0, left) {
 			return nil, exit.Refused(fmt.Errorf("the accounts' limits on %s add up to %d bytes, but the server can reserve only %d more",
 				key, needed, max(0, left)), "use a cluster, or a stock server with a higher "+space.StorageSetting[key])

@@ -22,6 +22,9 @@ import (
 
 // withWinner decides whose accounts and policy apply after the restore, if the directory has the space already. It returns progress with
 // Keep set if the directory wins over the backup, and with Partial set if the directory may lack records of credentials.
+//
+// The side that alone has changed the accounts or the policy wins, and resolveConflict decides if both have. If neither has, the backup wins only
+// if it has more records, or if another directory has made it with another policy.
 func (i *importer) withWinner(progress keydir.Restoring) (*keydir.Restoring, error) {
 	now := i.space.Env.Now()
 	lineage, err := keydir.Compare(i.space.Dir, i.space.Name, i.Bundle, now)
@@ -42,7 +45,7 @@ func (i *importer) withWinner(progress keydir.Restoring) (*keydir.Restoring, err
 		progress.Keep = true
 	case backupHasChanges || backupHasMoreRecords:
 		progress.Keep = false
-	default: // the backup wins only if another directory has made it, with another policy
+	default:
 		progress.Keep = samePolicy || !lineage.Copy
 	}
 	switch {
@@ -52,15 +55,24 @@ func (i *importer) withWinner(progress keydir.Restoring) (*keydir.Restoring, err
 	case backupHasChanges || backupHasMoreRecords:
 		i.warnOfLostSigningKeys("directory", lineage.Own, i.Bundle)
 	}
+	mayBeCopy := i.mayBeMadeElsewhere(lineage)
+	progress.Partial = progress.Partial || backupHasChanges || backupHasMoreRecords || mayBeCopy
+	return &progress, cmp.Or(err, lineage.Own.CheckJoin(i.Bundle, now))
+}
+
+// mayBeMadeElsewhere reports whether another directory, or a shared state that this run does not use, may have made the backup. If the backup does
+// not say where it was made, only a directory that is known to be a copy assumes so. Any other directory gets a warning.
+func (i *importer) mayBeMadeElsewhere(lineage keydir.Lineage) bool {
 	originUnknown := lineage.Unstamped && !i.space.Request.Shared
 	madeElsewhere := lineage.Copy || (lineage.OfShared && !i.space.Request.Shared)
-	mayBeCopy := madeElsewhere || (originUnknown && i.space.Dir.CopiedFrom() != "")
-	if originUnknown && !mayBeCopy {
+	if madeElsewhere || (originUnknown && i.space.Dir.CopiedFrom() != "") {
+		return true
+	}
+	if originUnknown {
 		fmt.Fprintln(i.space.Env.Notes, "cotalctl: warning: this backup does not say which directory has made it; if that was another one, "+
 			"its later credentials are not on record here, and revoke NAME misses them")
 	}
-	progress.Partial = progress.Partial || backupHasChanges || backupHasMoreRecords || mayBeCopy
-	return &progress, cmp.Or(err, lineage.Own.CheckJoin(i.Bundle, now))
+	return false
 }
 
 // warnOfMissedKeys warns of users who were revoked after the backup, if the backup has keys of theirs that the directory did not know. It only
