@@ -193,7 +193,7 @@ func (c *pushRun) push(lock *pushLock, pending []pendingPush) error {
 				return err
 			}
 			if err != nil {
-				c.failed[key] = explained(p.account, c.dropLink(l, err))
+				c.failed[key] = cmp.Or(c.failed[key], explained(p.account, c.dropLink(l, err)))
 			}
 		}
 	}

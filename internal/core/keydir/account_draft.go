@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/jwtsize"
 )
 
@@ -62,6 +63,11 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	ownChange := len(out.diff) > 0 && m.changesOwn()
 	revise := s.Revise || superseded != nil || ownChange
 	next := &accountDraft{state: old.nextState(unmerged)}
+	if superseded != nil { // the directory takes over, so another copy's block no longer counts
+		for _, token := range slice.Filter(s.Held, BlocksConnections) {
+			next.state.Seen = append(next.state.Seen, seenJWT{digest(token), lastIssued(token)})
+		}
+	}
 	if revise || len(out.diff) > 0 { // drop needless revocations only along with another change
 		if next.expired, err = d.expiredUsers(s.Space, s.Now, revise); err != nil {
 			return nil, err

@@ -2,11 +2,15 @@ package keydir
 
 import (
 	"errors"
+	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 )
 
 // blockedTag marks an account JWT that blocks all connections (see [Dir.Shut]). Only servers have that JWT; the directory keeps the usual JWT.
@@ -16,6 +20,28 @@ const blockedTag = "cotalctl:shut"
 func BlocksConnections(token string) bool {
 	c, err := jwt.DecodeAccountClaims(token)
 	return err == nil && c.Tags.Contains(blockedTag)
+}
+
+// ErrBlocked is an [ErrSuperseded]: another copy of the directory has blocked an account, and only that copy may open it again.
+var ErrBlocked = fmt.Errorf("%w: another copy of it has begun to move or restore the space", ErrSuperseded)
+
+// checkNotBlocked fails if the servers' newest JWT of an account blocks it, although this directory is not moving or restoring the space. A
+// directory opens its accounts before it ends a move or restore, so that JWT is another copy's.
+func (d *Dir) checkNotBlocked(a *Account, serverJWTs []string) error {
+	isUnknownBlock := func(token string) bool { return a.isUnmerged(token) && BlocksConnections(token) }
+	if !slices.ContainsFunc(serverJWTs, isUnknownBlock) {
+		return nil
+	}
+	signed := d.Signed(a.Public, serverJWTs)
+	if len(signed) == 0 || !isUnknownBlock(slices.MaxFunc(signed, oldestFirst)) { // a server may have missed the JWT that opened the account
+		return nil
+	}
+	if info, err := d.Space(a.Space); err != nil || info.Away != "" {
+		return nil // the space is migrating here, or is not restored yet
+	}
+	return exit.Refused(fmt.Errorf("%w, and has blocked account %s on the servers", ErrBlocked, a.Name),
+		"use the directory that has the space now; if that is lost, cotalctl provision space "+a.Space+
+			" --adopt with the same --dir and --server opens the space on these servers again")
 }
 
 // lastIssued returns the latest issue time among account JWTs.

@@ -65,8 +65,11 @@ func (s AccountSpec) nextRevision(old *Account, diff []string) string {
 }
 
 // CheckCurrent fails with [ErrSuperseded] if a server's JWT has a revision that this directory did not write. It accepts a revision that the directory
-// has adopted, or that is older than all revisions that the directory remembers.
+// has adopted, or that is older than all revisions that the directory remembers. It fails with [ErrBlocked] after a move by another copy.
 func (d *Dir) CheckCurrent(a *Account, serverJWTs []string) error {
+	if err := d.checkNotBlocked(a, serverJWTs); err != nil {
+		return err
+	}
 	own := append(slices.Clone(a.state.Revisions), revisionOf(a.JWT))
 	for _, token := range serverJWTs {
 		tag := revisionOf(token)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -63,7 +65,7 @@ func (d *Dir) RotateOperatorKeeping(now time.Time, rand io.Reader, serverJWTs []
 
 // dropOperators removes the seeds of all operator keys except public, including seeds that a killed run left.
 func (d *Dir) dropOperators(public string) error {
-	seeds, err := filepath.Glob(d.join(filepath.Join("keys", "keys", "O", "*", "*"+keySuffix)))
+	seeds, err := fs.Glob(os.DirFS(d.path), "keys/keys/O/*/*"+keySuffix) // the directory's own path may look like a pattern
 	if err != nil {
 		return err
 	}
@@ -71,11 +73,7 @@ func (d *Dir) dropOperators(public string) error {
 		if filepath.Base(path) == public+keySuffix {
 			continue
 		}
-		rel, err := filepath.Rel(d.path, path)
-		if err == nil {
-			err = d.removeFile(rel)
-		}
-		if err != nil {
+		if err := d.removeFile(filepath.FromSlash(path)); err != nil {
 			return err
 		}
 	}

@@ -54,14 +54,11 @@ func reserveAgentKeys(s *Space, spec keydir.AccountSpec) error {
 	return a.ReserveAccount(spec)
 }
 
-// NeedsRehearsal reports whether a first run must be planned before its directory is made, which uses up a key of the ssh-agent.
-func NeedsRehearsal(offer keydir.Offer, planOnly bool, server, dir string) bool {
-	return !offer.Empty() && !planOnly && server == "" && record.IsVacant(dir)
-}
-
 // rehearse plans a first provisioning without making the directory, and returns the error that the planning would end with.
 func rehearse(env *Env, req Request) error {
-	if !NeedsRehearsal(env.offer, req.PlanOnly, req.Server, req.Dir) || env.batch != nil {
+	usesAgent := !env.offer.Empty() // making the directory uses up a key of the ssh-agent
+	makesDir := !req.PlanOnly && req.Server == "" && record.IsVacant(req.Dir)
+	if !usesAgent || !makesDir || env.batch != nil {
 		return nil
 	}
 	silent := *env

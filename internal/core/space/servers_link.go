@@ -219,6 +219,9 @@ func (s *Space) MissedServers() error {
 	if err := v.CheckAllReached(); err != nil {
 		return err
 	}
+	if errors.Is(v.Result.Superseded, keydir.ErrBlocked) { // the space may live on other servers now
+		return v.Result.Superseded
+	}
 	takesAccessAway := v.kind == condition.RevokeKey || v.kind == condition.Keys
 	if !takesAccessAway || v.Req.PlanOnly || v.reach() != condition.OwnBroker {
 		return nil

@@ -61,7 +61,7 @@ type laterClaims struct {
 type knownClaims = jwt.Claims
 
 func (c laterClaims) MarshalJSON() ([]byte, error) {
-	text := jsonOf(c.Claims)
+	text := jsonOf(c.knownClaims)
 	if !strings.Contains(text, c.after) {
 		return nil, fmt.Errorf("no %s in %s", c.after, text)
 	}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"os/exec"
 	"strings"
 	"sync"
@@ -32,6 +33,7 @@ func runDaemon(ts *testscript.TestScript, _ bool, args []string) {
 var visitors sync.Map
 
 // [!] visitor enters|stays FILE: connect to $URL with a credential, or with a token beside $SENTINEL; or use that connection.
+// visitor waits FILE: find that the credential's account is blocked.
 func Visitor(ts *testscript.TestScript, neg bool, args []string) {
 	path := ts.MkAbs(args[1])
 	if args[0] == "stays" {
@@ -49,6 +51,12 @@ func Visitor(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	nc, err := nats.Connect(ts.Getenv("URL"), append(options, nats.NoReconnect(), nats.Timeout(Patience), connect.Quiet())...)
 	ts.Defer(nc.Close)
+	if args[0] == "waits" {
+		if !strings.Contains(fmt.Sprint(err), "maximum account active connections") {
+			ts.Fatalf("%s: got %v, want a blocked account", args[1], err)
+		}
+		return
+	}
 	if neg && !errors.Is(err, nats.ErrAuthorization) || !neg && err != nil {
 		ts.Fatalf("%s: got %v", args[1], err)
 	} else if !neg {

@@ -145,8 +145,9 @@ func (p *Policy) carryOut(rollout target.Rollout, req target.Request, state targ
 	}
 	shown := slices.Clone(plan.Items)
 	err := rollout.Conclude()
-	if err == nil && !p.Plan && !req.KeepsPrevious() {
-		err = state.Settle()
+	finished := err == nil || plan.Applied && !req.Returning // a repeated --previous must lead to the same policy
+	if finished && !p.Plan && !req.KeepsPrevious() {
+		err = cmp.Or(err, state.Settle())
 	}
 	p.Print(plan.LinesSince(shown)...)
 	if len(plan.With(apply.Unmet))+len(plan.Undone) == 0 && (drifted(plan) == nil || plan.Applied) {

@@ -1,11 +1,8 @@
 package spacedir
 
 import (
-	"io"
-
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
-	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
@@ -42,19 +39,6 @@ func checkNewSize(s *space.Space, account string, size int) error {
 		return err
 	}
 	return agent.CheckSize(account, size, revocations)
-}
-
-// rehearse plans a first apply before the directory is made, and returns the plan's error. Making the directory uses up a key of the ssh-agent.
-func (t Target) rehearse(req target.Request) error {
-	if !space.NeedsRehearsal(t.Agent, req.PlanOnly, req.Server, t.Dir) {
-		return nil
-	}
-	req.Notes, req.PlanOnly = io.Discard, true
-	dryRun, err := t.Plan(req)
-	if err == nil {
-		dryRun.Close()
-	}
-	return err
 }
 
 // agentKeysText returns the text that tells, in the plan for a new directory, which keys come from the ssh-agent.

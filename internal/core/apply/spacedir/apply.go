@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 
@@ -76,8 +77,13 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		if _, err := jwtplan.CheckSize(req.Policy, 0); err != nil { // before the directory is made; 0: max_payload is not known yet
 			return nil, err
 		}
-		if err := t.rehearse(req); err != nil {
+		refused, err := t.rehearse(req)
+		if err != nil {
 			return nil, err
+		}
+		if refused { // the caller shows this plan and refuses it, and no directory is left behind
+			req.PlanOnly = true
+			return t.Plan(req)
 		}
 		where += " (new, with an operator of its own" + agentKeysText(t.Agent) + ")"
 	}
@@ -97,6 +103,23 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		r.plan.NoteCallout()
 	}
 	return r, nil
+}
+
+// rehearse plans a first apply before the directory is made, which also uses up a key of the ssh-agent. It reports whether no consent could
+// let that plan run.
+func (t Target) rehearse(req target.Request) (refused bool, err error) {
+	if req.PlanOnly || req.Server != "" {
+		return false, nil
+	}
+	req.Notes = io.Discard
+	req.PlanOnly = true
+	dryRun, err := t.Plan(req)
+	if err != nil {
+		return false, err
+	}
+	defer dryRun.Close()
+	everyConsent := apply.Flags{Yes: true, Consent: apply.Consent{Force: true}}
+	return apply.Decide(dryRun.Plan(), everyConsent).Through == 0, nil
 }
 
 // openRollout locks the directory, and reads the policy that was last applied. It also returns the accounts that the new policy adds.

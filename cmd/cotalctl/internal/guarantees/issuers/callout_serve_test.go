@@ -126,7 +126,6 @@ func TestCalloutServe(t *testing.T) {
 	watching.await("reloaded")
 	signalled.send(syscall.SIGHUP)
 	signalled.await("reloaded")
-	rig.Paste(t, dir, "cotalctl apply shop.yaml --yes") // finishes the run, of which a new instance would warn
 	signalled.await("admitted")
 	signalled.send(syscall.SIGTERM)
 	signalled.await("drained")
