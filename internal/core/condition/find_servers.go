@@ -133,7 +133,7 @@ func superseded(f Facts, kind Kind) error {
 	switch {
 	case f.Superseded == nil:
 		return nil
-	case kind == RevokeByRecord:
+	case kind == RevokeByRecord && !errors.Is(f.Superseded, keydir.ErrBlocked):
 		return holds{fmt.Errorf("%w, and lacks the newer credentials and contracts", keydir.ErrSuperseded), revokeFromCurrentCopy}
 	case kind == ReplaceOperator:
 		return holds{errors.Unwrap(f.Superseded), "use that copy; if a thief of the operator key made the change, use --offline"}
