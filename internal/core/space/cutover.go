@@ -96,7 +96,7 @@ func oldDurables(s *Space, cut *contract.Cutover) ([]provision.Action, error) {
 	return actions, nil
 }
 
-// Enforced lists the JWT that each server enforces for one account.
+// Enforced lists the JWT that each server enforces for one account. A cutover uses it to verify that the old credentials are revoked everywhere.
 type Enforced struct {
 	Names    map[string]string // names of the servers that have answered, by id
 	JWTs     map[string]string // by server id

@@ -55,7 +55,8 @@ func accountActions(s *Space, accountPlan *AccountPlan) ([]provision.Action, err
 func readVersions(s *Space, assessed *apply.Plan) (replaced *contract.Contract, change assess.Change, err error) {
 	stored, err := record.StoredVersion(s.Recorded)
 	stored = record.VersionOr(stored, s.Recorded.Contract)
-	stays := stored == "" || stored == record.VersionOr(s.Version, s.Info.Contract)
+	wanted := record.VersionOr(s.Version, s.Info.Contract) // both are a digest of the contract's files, or the name of a built-in contract
+	stays := stored == "" || stored == wanted
 	isCutover := s.Request.CutFrom != ""
 	if err != nil || stays || isCutover {
 		return nil, change, err
@@ -78,8 +79,8 @@ func readVersions(s *Space, assessed *apply.Plan) (replaced *contract.Contract, 
 	return replaced, assess.Between(old, next), nil
 }
 
-// planStores plans the streams, buckets and durables. It does not ask the accounts in withoutStores. An embedded broker first gets back the
-// space's memory stores, which it has started without, so that the plan does not show them as new.
+// planStores plans the streams, buckets and durables. It does not ask the accounts in withoutStores; see [AccountPlan.WithoutStores].
+// An embedded broker first gets back the space's memory stores, which it has started without, so that the plan does not show them as new.
 func planStores(s *Space, withoutStores []string, versions assess.Change) (*provision.Plan, error) {
 	if s.Provisioned() {
 		if err := s.recreateMemoryStores(withoutStores...); err != nil {
@@ -131,7 +132,8 @@ func planDirectory(s *Space) ([]provision.Action, *SystemEdit, error) {
 		return nil, nil, err
 	}
 	keepsPath := s.Request.Contract == "" && s.Info.Contract == s.Recorded.Contract
-	sourceMissing := keepsPath && record.OrStored(s.Recorded).Contract != s.Recorded.Contract
+	readsStoredCopy := record.OrStored(s.Recorded).Contract != s.Recorded.Contract // because the recorded path is gone
+	sourceMissing := keepsPath && readsStoredCopy
 	if sourceMissing && !s.Request.Shared {
 		return nil, nil, record.ErrContractMoved(s.Recorded)
 	} else if sourceMissing {

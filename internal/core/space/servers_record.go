@@ -109,7 +109,8 @@ func (v *Servers) NoteSilent() error {
 	return nil
 }
 
-// RememberServers is like [Servers.Record], for a command that has not opened a [Space].
+// RememberServers adds the servers that have answered a roll call to those that the directory expects from now on. It is for a command that
+// has not opened a [Space].
 func RememberServers(env *Env, d *keydir.Dir, expected census.Roll) error {
 	return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Locked) error {
 		return keydir.EditKnown(d, func(k *keydir.Known) {
@@ -132,7 +133,7 @@ func RecordConfig(env *Env, dir, address, store string) error {
 }
 
 // Forget removes a server's name from a directory's records, and returns what it has removed. See [census.Memory.Forget]. With ownLogins it then
-// declares that the leaf nodes of that name have logins of their own.
+// declares that the leaf nodes of that name have logins of their own, so they need no account JWT and no command waits for them.
 func Forget(env *Env, dir, name string, ownLogins bool) (removed []string, err error) {
 	d, err := keydir.OpenRecords(dir)
 	if errors.Is(err, keydir.ErrNotMade) {
