@@ -80,6 +80,22 @@ func StillValid(d *keydir.Dir, space string, records []keydir.Issued) ([]keydir.
 	}), err
 }
 
+// AllRevocations returns the revocations of an account that the directory, a server or a waiting set has. Another copy of the directory may
+// have revoked a credential, and that one must not count as a user's replacement.
+func AllRevocations(s record.Loaded, a *keydir.Account, serverJWTs []string, now time.Time) jwt.RevocationList {
+	all := jwt.RevocationList{}
+	lists := []jwt.RevocationList{a.Claims.Revocations, keydir.Revocations(s.Dir.Signed(a.Public, serverJWTs), now)[a.Public]}
+	for _, set := range keydir.Waiting(record.Folder(s.Dir, s.Name)) {
+		lists = append(lists, set.Users[a.Public])
+	}
+	for _, list := range lists {
+		for user, at := range list {
+			all[user] = max(all[user], at)
+		}
+	}
+	return all
+}
+
 // RevokedBy reports whether one of the revocation sets invalidates a credential.
 func RevokedBy(sets []keydir.RevocationSet, i keydir.Issued) bool {
 	return slices.ContainsFunc(sets, func(set keydir.RevocationSet) bool { return set.Revokes(i) })

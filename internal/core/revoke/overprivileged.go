@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/minted"
@@ -28,7 +29,11 @@ func Overprivileged(s *space.Space) (*space.Change, error) {
 		}
 		set.Users[cred.Account].Revoke(cred.User, time.Unix(cred.IssuedAt, 0))
 	}
-	for _, name := range lockedOut(s, all, set) {
+	names, err := lockedOut(s, all, set)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s needs a new credential\n", name)
 	}
 	change, err := changeOf(s, set)
@@ -43,13 +48,22 @@ func Overprivileged(s *space.Space) (*space.Change, error) {
 
 // lockedOut names the user of each overprivileged credential, if that user has no other credential in the same account after the revocation.
 // It also names an anonymous user, who cannot be told from the others of its profile.
-func lockedOut(s *space.Space, all []minted.Overprivileged, set keydir.RevocationSet) (names []string) {
+func lockedOut(s *space.Space, all []minted.Overprivileged, set keydir.RevocationSet) (names []string, err error) {
 	remaining := slices.DeleteFunc(minted.Valid(s.Loaded, s.Env.Now()), set.Revokes)
+	accounts, err := s.Writer().InOrder()
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range accounts {
+		serverJWTs, _ := s.Servers.JWTsOf(a.Public) // the revocation goes on without them, and its push reports the error
+		revoked := minted.AllRevocations(s.Loaded, a, serverJWTs, s.Env.Now())
+		remaining = slices.DeleteFunc(remaining, func(i keydir.Issued) bool { return i.Account == a.Public && jwtplan.IsRevoked(revoked, i) })
+	}
 	holders := minted.HoldersOf(s.Contract, remaining)
 	for _, cred := range all {
 		if !holders.Replaced(cred.Issued) || holders.Anonymous(cred.Issued) {
 			names = append(names, cred.Name)
 		}
 	}
-	return names
+	return names, nil
 }

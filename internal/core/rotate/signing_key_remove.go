@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
@@ -32,12 +34,17 @@ func RemoveOldKey(s *space.Space, account string, abandon bool, findDelivered fu
 	}
 	var keyActions []provision.Action
 	for _, k := range keys {
-		act, err := planRemoval(s, k, abandon)
+		serverJWTs, err := s.Servers.JWTsOf(k.account.Public)
+		if err != nil {
+			return nil, err
+		}
+		revoked := minted.AllRevocations(s.Loaded, k.account, serverJWTs, s.Env.Now())
+		act, err := planRemoval(s, k, revoked, abandon)
 		if err != nil {
 			return nil, err
 		}
 		if act.Action == provision.Delete && !k.oldRemoved {
-			checkDelivered(s, k, &act, abandon, delivered)
+			checkDelivered(s, k, revoked, &act, abandon, delivered)
 		}
 		keyActions = append(keyActions, act)
 	}
@@ -46,7 +53,7 @@ func RemoveOldKey(s *space.Space, account string, abandon bool, findDelivered fu
 }
 
 // planRemoval returns the plan action for removing an old key.
-func planRemoval(s *space.Space, k *keyRotation, abandon bool) (provision.Action, error) {
+func planRemoval(s *space.Space, k *keyRotation, revoked jwt.RevocationList, abandon bool) (provision.Action, error) {
 	act := keyAction(s, k)
 	switch {
 	case k.rotation == nil:
@@ -68,11 +75,11 @@ func planRemoval(s *space.Space, k *keyRotation, abandon bool) (provision.Action
 	if k.oldRemoved {
 		return act, nil // an earlier run checked the credentials before it removed the key
 	}
-	return act, listInvalidated(s, k, &act, abandon)
+	return act, listInvalidated(s, k, revoked, &act, abandon)
 }
 
 // listInvalidated adds to act the credentials that stop working without the old key. It refuses the action if a user has no other credential.
-func listInvalidated(s *space.Space, k *keyRotation, act *provision.Action, abandon bool) error {
+func listInvalidated(s *space.Space, k *keyRotation, revoked jwt.RevocationList, act *provision.Action, abandon bool) error {
 	withConnected := !abandon // also ask the servers for the users who are connected
 	records, err := credentialsOf(s, k.account, withConnected)
 	if err != nil {
@@ -82,7 +89,7 @@ func listInvalidated(s *space.Space, k *keyRotation, act *provision.Action, aban
 	if err != nil {
 		return err
 	}
-	h := classifyCredentials(s.Contract, records, k.account.Claims.Revocations, k.rotation)
+	h := classifyCredentials(s.Contract, records, revoked, k.rotation)
 	for _, i := range h.replaced {
 		act.Diff = append(act.Diff, "invalidates "+minted.Describe(i)+" whose user has a credential from the new key")
 	}
@@ -112,11 +119,11 @@ type Delivered struct {
 
 // checkDelivered adds to act the valid delivered files that the old key signed. Unless abandon is set, it refuses the action if such a file has no
 // renewed file in the same folder. Each run of apply renews the files of only one folder.
-func checkDelivered(s *space.Space, k *keyRotation, act *provision.Action, abandon bool, delivered []Delivered) {
+func checkDelivered(s *space.Space, k *keyRotation, revoked jwt.RevocationList, act *provision.Action, abandon bool, delivered []Delivered) {
 	var unrenewed []Delivered
 	folderAndUser := func(file Delivered) [2]string { return [2]string{filepath.Dir(file.Path), file.User} }
 	works := func(file Delivered) bool {
-		return file.Expires >= s.Env.Now().Unix() && !jwtplan.IsRevoked(k.account.Claims.Revocations, file.Issued)
+		return file.Expires >= s.Env.Now().Unix() && !jwtplan.IsRevoked(revoked, file.Issued)
 	}
 	var listed map[string]*keydir.Member
 	if users, err := s.Dir.Roster(s.Name); err == nil { // without the listed users, no file counts as renewed

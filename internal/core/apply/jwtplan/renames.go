@@ -34,6 +34,12 @@ func (r *Planner) renameKeys() {
 			r.AddKeys(k)
 		}
 	}
+	for _, k := range r.Keys() { // a further key of a profile keeps its own name, and follows the profile's own key
+		if _, ownKeyStayed := r.keys[k.Profile]; !ownKeyStayed {
+			k.Profile = r.Renames.Of(renames.Of(k.Profile))
+			r.AddKeys(k)
+		}
+	}
 }
 
 // RenameUsers gives the users of a roster their new names. One who was revoked by hand stays so under both.
