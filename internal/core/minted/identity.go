@@ -104,7 +104,7 @@ func (u *Users) matchAcrossVersions(own identity, ownFields []string, g *group, 
 		ownIsWholeProfile := len(own.values) == 0 // nothing narrows own to one user
 		return g.withValues(own, nil, false), ownIsWholeProfile
 	}
-	return g.withAnyValue(own), false // a parameter may have been renamed
+	return g.withRenamedValue(own), false // a parameter may have been renamed
 }
 
 // underFormerProfile returns the credentials of a group that agree with own, if the contract has lost one of the two profiles. That
@@ -119,7 +119,7 @@ func (u *Users) underFormerProfile(own identity, g *group) []keydir.Issued {
 	if bothAnonymous := len(own.values)+len(other.values) == 0; len(shared) > 0 || bothAnonymous {
 		return g.withValues(own, shared, false)
 	}
-	return g.withAnyValue(own) // a parameter may have been renamed too
+	return g.withRenamedValue(own) // a parameter may have been renamed too
 }
 
 // Replaced reports whether the index has a credential of the user of i, in the same account.

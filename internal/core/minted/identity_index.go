@@ -103,17 +103,13 @@ func (g *group) withValues(id identity, tags []string, byName bool) []keydir.Iss
 	return g.lookUp(fmt.Sprint(tags, byName), func(member identity) []string { return keys(member, ownNames) }, keys(id, matchingNames))
 }
 
-// withAnyValue returns the credentials that share a value with id. If some have a value of id under another name, that parameter was
-// renamed, and it returns only those.
-func (g *group) withAnyValue(id identity) []keydir.Issued {
+// withRenamedValue returns the credentials that have a value of id under another name. A value that both have under the same name, such as
+// a team, says nothing here: it is none of their tags, so it tells no users apart.
+func (g *group) withRenamedValue(id identity) []keydir.Issued {
 	other := g.identities[0] // stands for the whole group
 	newNames := other.namesUnknownTo(id)
 	renamedValues := func(member identity) []string { return member.valuesOf(newNames) }
-	if found := g.lookUp(fmt.Sprint("renamed", newNames), renamedValues, id.valuesOf(id.namesUnknownTo(other))); len(found) > 0 {
-		return found
-	}
-	values := func(of identity) []string { return sorted.Values(of.values) }
-	return g.lookUp("any", values, values(id))
+	return g.lookUp(fmt.Sprint("renamed", newNames), renamedValues, id.valuesOf(id.namesUnknownTo(other)))
 }
 
 // ownNames returns the keys under which a user of a policy is indexed.

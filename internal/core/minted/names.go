@@ -45,12 +45,15 @@ func PrintedName(c *contract.Contract, i keydir.Issued) string {
 	return strings.TrimSpace(i.Profile + " " + strings.Join(values, "."))
 }
 
-// namingParams returns the parameters whose values may make up a user's name, in their order. If the contract no longer has the profile, it
-// takes them from the credential.
+// namingParams returns the parameters whose values may make up a user's name, in their order. If the contract no longer has the profile, or has
+// none of the parameters that name the credential, it takes them from the credential.
 func namingParams(c *contract.Contract, id identity) (names []string) {
 	profile := c.Profiles[id.Profile]
+	stillKnown := func(param *contract.Param) bool { return slices.Contains(id.fields(), param.Name) }
+	wasParam := func(name string) bool { return id.Values[name] != nil }
+	allRenamed := profile != nil && slices.ContainsFunc(id.fields(), wasParam) && !slices.ContainsFunc(profile.Params, stillKnown)
 	switch {
-	case profile != nil:
+	case profile != nil && !allRenamed:
 		for _, param := range profile.Params {
 			if param.Default != contract.DefaultUserKey {
 				names = append(names, param.Name)
