@@ -73,7 +73,8 @@ func (u *Users) match(own identity, g *group) (found []keydir.Issued, certain bo
 		return u.underFormerProfile(own, g), false
 	}
 	bothNamed := own.Name != "" && other.Name != "" // users of a policy may have equal tags, so their names must agree too
-	ownFields, otherFields := own.fields(), other.fields()
+	ownFields := own.fields()
+	otherFields := other.fields()
 	if bothNamed {
 		ownFields, otherFields = own.tags, other.tags
 	}

@@ -254,7 +254,8 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 			rest.Checks = append(rest.Checks, c)
 		}
 	}
-	code, total := gate.ExitCode(), len(gate.Checks)
+	code := gate.ExitCode()
+	total := len(gate.Checks)
 	countsServers := func(c doctor.Result) bool { return c.ID == GateChecks[0] } // D001: all servers have answered
 	if code == exit.CodeClean && !slices.ContainsFunc(gate.Checks, countsServers) {
 		return exit.Failed(errors.New("cannot tell whether the servers meet the requirements: no check counted them"), "")
