@@ -55,7 +55,7 @@ type Plane interface {
 	Runs(a *App, dir, space string) bool
 	// Ledger returns the plane of a space as the login commands use it.
 	Ledger(a *App, dir, space string) access.Plane
-	// EnterHosts is a [space.EnterAlone].
+	// EnterHosts is a [space.EnterWithoutPlane].
 	EnterHosts(*space.Env, space.Request) error
 	// Processes tells the doctor whether the plane and the processes around it work. It is a [doctorinput.PlaneCheck].
 	Processes(ctx context.Context, r *servicehandle.Resident, seen doctorinput.Seen, flags string) []doctor.Service

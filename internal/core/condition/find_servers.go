@@ -54,6 +54,12 @@ func addresses(d *keydir.Dir, namedOnly bool) (all []string, err error) {
 	return all, err
 }
 
+// HasNamedServers reports whether earlier runs have named servers with --server.
+func HasNamedServers(d *keydir.Dir) (bool, error) {
+	named, err := addresses(d, true)
+	return len(named) > 0, err
+}
+
 func noServer(f Facts, kind Kind) error           { return missedServers(f, kind, NoServer) }
 func noConfiguredServer(f Facts, kind Kind) error { return missedServers(f, kind, NoConfiguredServer) }
 

@@ -134,7 +134,8 @@ func (d *Dir) RenewGuest(now time.Time, rand io.Reader) error {
 		return fmt.Errorf("signing key of the system account: %w", err)
 	}
 	defer signer.Wipe()
-	users, o := d.systemUsers(), Options{Now: now, Rand: rand}
+	users := d.systemUsers()
+	o := Options{Now: now, Rand: rand}
 	credsDue, rescueDue := d.dueIn(d.system, users, now)
 	next := map[string][]byte{}
 	if rescueDue {

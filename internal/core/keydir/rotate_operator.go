@@ -110,7 +110,8 @@ func (d *Dir) nextOperator(now time.Time, rand io.Reader) (key nkeys.KeyPair, pu
 func (d *Dir) interimOperator(old, next nkeys.KeyPair, nextPublic, abandoned string) (c jwt.OperatorClaims, by nkeys.KeyPair) {
 	c = *d.operator
 	if _, inAgent := old.(*signer.Key); !inAgent && abandoned == "" {
-		c.Subject, c.SigningKeys = d.SignerKey(), jwt.StringList{nextPublic} // an offline root is dropped here, so its seed is not needed
+		c.Subject = d.SignerKey() // an offline root is dropped here, so its seed is not needed
+		c.SigningKeys = jwt.StringList{nextPublic}
 		return c, old
 	}
 	c.Subject, c.Tags = nextPublic, jwt.TagList{replacingTag}

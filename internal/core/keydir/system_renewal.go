@@ -239,7 +239,8 @@ func (d *Dir) mintDue(c *jwt.AccountClaims, now time.Time, rand io.Reader) (map[
 	}
 	defer signer.Wipe()
 	minted := map[string][]byte{}
-	users, o := d.systemUsers(), Options{Now: now, Rand: rand}
+	users := d.systemUsers()
+	o := Options{Now: now, Rand: rand}
 	credsDue, rescueDue := d.dueIn(c, users, now)
 	for _, rel := range sorted.Keys(users) {
 		old := users[rel]

@@ -14,6 +14,9 @@ import (
 // ID identifies one credential.
 func ID(i keydir.Issued) string { return fmt.Sprint(i.User, i.Issuer, i.IssuedAt) }
 
+// commonTags are the tags that all users of a profile share.
+var commonTags = []string{"profile", "space"}
+
 // Users finds the credentials that belong to the same user. A user is a profile with the values of its tags. The tags of a profile can
 // change between two credentials, so the recorded parameters stand in for a tag that a credential lacks.
 type Users struct {
@@ -34,12 +37,14 @@ func HoldersOf(c *contract.Contract, records []keydir.Issued) *Users {
 }
 
 func index(c *contract.Contract, records []keydir.Issued, ignored ...string) *Users {
-	u := &Users{contract: c, ignored: append(ignored, "profile", "space"), groups: map[string]*group{}, replaced: map[string]bool{}}
+	u := &Users{contract: c, ignored: append(ignored, commonTags...), groups: map[string]*group{}, replaced: map[string]bool{}}
 	for _, i := range records {
 		id := identityOf(i, u.ignored)
-		g := cmp.Or(u.groups[id.form()], &group{indexes: map[string]map[string][]int{}})
-		g.identities = append(g.identities, id)
-		u.groups[id.form()] = g
+		form := id.form()
+		if u.groups[form] == nil {
+			u.groups[form] = &group{indexes: map[string]map[string][]int{}}
+		}
+		u.groups[form].identities = append(u.groups[form].identities, id)
 	}
 	return u
 }
@@ -50,10 +55,11 @@ func (u *Users) Same(creds ...keydir.Issued) (same, unsure []keydir.Issued) {
 	asked := map[string]bool{}
 	for _, i := range creds {
 		own := identityOf(i, u.ignored)
-		if asked[own.key()] { // a user may have thousands of credentials
+		key := own.key()
+		if asked[key] { // a user may have thousands of credentials
 			continue
 		}
-		asked[own.key()] = true
+		asked[key] = true
 		for _, g := range sorted.Values(u.groups) {
 			if found, certain := u.match(own, g); certain {
 				same = append(same, found...)

@@ -36,7 +36,7 @@ func HolderNames(all []keydir.Issued) []string { return sorted.Set(slice.Map(all
 // PrintedName returns the name under which cotalctl users lists a credential of a contract, such as "agent local.alice.UID". After the profile
 // come the values of the tags, or those of the parameters if the credential has no tags.
 func PrintedName(c *contract.Contract, i keydir.Issued) string {
-	id := identityOf(i, []string{"profile", "space"})
+	id := identityOf(i, commonTags)
 	valueOf := func(name string) string { return TagOf(i, name) }
 	if len(id.tags) == 0 {
 		valueOf = func(name string) string { return id.values[name] }
@@ -102,8 +102,8 @@ func Keys(creds []keydir.Issued) []string {
 
 // Describe names a credential in a plan.
 func Describe(i keydir.Issued) string {
-	tags := tagsWithout(i, "profile:", "space:", "principal:")                // the line already shows these
-	if id := identityOf(i, []string{"profile", "space"}); len(id.tags) == 0 { // only the parameters tell the users apart
+	tags := tagsWithout(i, "profile:", "space:", "principal:") // the line already shows these
+	if id := identityOf(i, commonTags); len(id.tags) == 0 {    // only the parameters tell the users apart
 		for _, name := range sorted.Keys(id.values) {
 			tags = append(tags, name+":"+textfmt.Printable(id.values[name]))
 		}

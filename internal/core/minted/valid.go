@@ -2,6 +2,7 @@ package minted
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -83,17 +84,13 @@ func StillValid(d *keydir.Dir, space string, records []keydir.Issued) ([]keydir.
 // AllRevocations returns the revocations of an account that the directory, a server or a waiting set has. Another copy of the directory may
 // have revoked a credential, and that one must not count as a user's replacement.
 func AllRevocations(s record.Loaded, a *keydir.Account, serverJWTs []string, now time.Time) jwt.RevocationList {
-	all := jwt.RevocationList{}
-	lists := []jwt.RevocationList{a.Claims.Revocations, keydir.Revocations(s.Dir.Signed(a.Public, serverJWTs), now)[a.Public]}
+	all := jwt.NewAccountClaims(a.Public)
+	all.Revocations = maps.Clone(a.Claims.Revocations)
+	keydir.KeepRevocations(all, keydir.Revocations(s.Dir.Signed(a.Public, serverJWTs), now))
 	for _, set := range keydir.Waiting(record.Folder(s.Dir, s.Name)) {
-		lists = append(lists, set.Users[a.Public])
+		keydir.KeepRevocations(all, set.Users)
 	}
-	for _, list := range lists {
-		for user, at := range list {
-			all[user] = max(all[user], at)
-		}
-	}
-	return all
+	return all.Revocations
 }
 
 // RevokedBy reports whether one of the revocation sets invalidates a credential.

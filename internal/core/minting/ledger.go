@@ -74,7 +74,7 @@ func (m *run) enterInLedger(records []keydir.Issued) error {
 func (m *run) askPlaneToEnter() error {
 	ctx, cancel := context.WithTimeout(m.env.Context, enterWait)
 	defer cancel()
-	conn, err := unixsock.Dial(ctx, filepath.Join(m.dir.Path(), "spaces", m.record.Space, "plane.sock"))
+	conn, err := unixsock.Dial(ctx, filepath.Join(record.Folder(m.dir, m.record.Space), "plane.sock"))
 	if err != nil {
 		req := space.Request{Dir: m.dir.Path(), Name: m.record.Space, Server: m.Server, Options: m.Options, Timeout: enterWait}
 		return space.EnterInLedger(ctx, m.env, req)

@@ -128,11 +128,7 @@ func partsByAccount(s record.Loaded) (map[string]accountParts, error) {
 		}
 	}
 	all, err := jwtplan.Passages(s.Contract, s.Topology, s.Name)
-	exportImports := map[string][]jwtplan.Passage{}
-	for _, x := range all {
-		exportImports[x.From] = append(exportImports[x.From], x)
-		exportImports[x.To] = append(exportImports[x.To], x)
-	}
+	exportImports := jwtplan.ByAccount(all)
 	scoped := scopedByAccount(s.Info)
 	parts := map[string]accountParts{}
 	for _, name := range s.Topology.Accounts {

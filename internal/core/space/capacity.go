@@ -83,7 +83,8 @@ func RoomsOf(js *doctor.JetStream) map[string]embedded.Room {
 func SumOfLimits(all []*jwt.AccountClaims, key string) (sum, accounts int64) {
 	for _, claims := range all {
 		if limit := *jwtplan.LimitIn(claims, key); limit >= 0 && claims.Limits.IsJSEnabled() {
-			sum, accounts = contract.Sum(sum, limit), accounts+1
+			sum = contract.Sum(sum, limit)
+			accounts++
 		}
 	}
 	return sum, accounts

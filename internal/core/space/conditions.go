@@ -83,7 +83,7 @@ func (s *Space) warnUnrepaired() {
 // With allSpaces it compares the accounts of the whole directory. It skips damaged accounts, which the plan reports if it needs them.
 // It also notes for [Space.Facts] whether the servers have all that the directory's accounts say.
 func (s *Space) CompareRevisions(allSpaces bool) error {
-	if s.Recorded.Contract == "" || s.Recorded.Away != "" { // the servers have the JWTs that block a migrating space
+	if !s.Provisioned() || s.Recorded.Away != "" { // the servers have the JWTs that block a migrating space
 		return nil
 	}
 	read := s.Writer().InOrder
@@ -178,8 +178,7 @@ func checkOffline(v *Servers, kind condition.Kind) error {
 		return exit.Usage(fmt.Errorf("--offline cannot be used while a broker runs on %s: %s", show.Path(v.Req.Dir), connect.Redacted(v.url)),
 			"omit --offline, so that this broker gets the change")
 	}
-	recorded, err := v.Dir.Servers()
-	named := slices.ContainsFunc(recorded, func(k keydir.Server) bool { return k.By == keydir.ByFlag })
+	named, err := condition.HasNamedServers(v.Dir)
 	if named && v.own == nil && !v.Req.PlanOnly {
 		v.Say("warning: if another copy of the directory or nsc has revoked users, only the servers may know; " +
 			"a server that starts on a new broker config then admits them again")

@@ -167,7 +167,7 @@ func (s *Space) ReadRecord() (err error) {
 
 // copyLock returns the path of the file that is locked while a migrating space's streams are copied. Only a killed run leaves the file behind.
 func copyLock(s record.Loaded) string {
-	return filepath.Join(s.Dir.Path(), "spaces", s.Name, "copy.lock")
+	return filepath.Join(record.Folder(s.Dir, s.Name), "copy.lock")
 }
 
 // WhileUnlocked calls copyStreams without the directory's lock, so that other commands need not wait. With an embedded broker the lock is kept,

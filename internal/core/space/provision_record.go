@@ -13,7 +13,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/record"
-	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // wantedSpace holds a request of "provision space" and the contract that was loaded for it. Its methods derive the new space.yaml.
@@ -130,7 +129,7 @@ func (s wantedSpace) keepsStores(was *contract.Contract, topology *contract.Topo
 
 // recordedName returns a built-in contract's name or an absolute path, so that the record works from any working directory.
 func recordedName(name string) (string, error) {
-	if slices.Contains(matrix.EmbeddedNames(), name) {
+	if record.BuiltIn(name) {
 		return name, nil
 	}
 	return filepath.Abs(name)

@@ -189,7 +189,8 @@ func (e *SystemEdit) planKey(p *contract.Profile, rekey bool) error {
 	if err != nil {
 		return exit.Refused(fmt.Errorf("profile %s is in the system account, so it must fit a scoped key: %w", p.Name, err), "")
 	}
-	role, action := record.SystemRole(s.Name, p.Name), provision.Update
+	role := record.SystemRole(s.Name, p.Name)
+	action := provision.Update
 	if old := keydir.ScopesByRole(e.Versions[0], role)[role]; old != nil {
 		k.Key = old.Key
 	}

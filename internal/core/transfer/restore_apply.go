@@ -82,12 +82,12 @@ func (i *importer) markMigrating() error {
 // extractContract writes the backup's contract or policy into the space's folder. A built-in contract needs no file.
 func (i *importer) extractContract() (err error) {
 	s := i.space
-	folder := filepath.Join(s.Dir.Path(), "spaces", s.Name)
+	folder := record.Folder(s.Dir, s.Name)
 	relative, inSpaceFolder := strings.CutPrefix(s.Info.Contract, "./")
 	switch {
 	case inSpaceFolder: // the record gets the contract's new path
 		s.Info.Contract, err = copyContract(i.Bundle, relative, folder)
-	case record.ManagedByApply(record.Record{SpaceInfo: s.Info, Space: s.Name}): // a policy has the same path in every directory
+	case s.ManagedByApply(): // a policy has the same path in every directory
 		_, err = copyContract(i.Bundle, filepath.Base(s.Info.Contract), folder)
 	}
 	return err

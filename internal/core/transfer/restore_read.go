@@ -23,7 +23,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/backup"
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
-	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // A backup has a manifest, which describes it, and parts. The part "contents" has the list of streams and the bundle, which is the space's files.
@@ -99,7 +98,7 @@ func withoutUsedKeys(env *space.Env, dir string, manifest backup.Manifest) (*spa
 // loadContract loads the backup's contract. A new directory needs the contract for its system credentials.
 func loadContract(spaceName string, b *keydir.Bundle) (*contract.Contract, *contract.Topology, error) {
 	name := b.Info.Contract
-	if !slices.Contains(matrix.EmbeddedNames(), name) { // not built in: load it from a temporary copy of its files
+	if !record.BuiltIn(name) { // load it from a temporary copy of its files
 		scratch, err := os.MkdirTemp("", "cotalctl-contract-")
 		if err != nil {
 			return nil, nil, err

@@ -22,7 +22,7 @@ import (
 // Options override what the file says about its contract.
 type Options struct {
 	Environment string // of a policy
-	Home        string // see [space.Place]
+	Home        string // see [record.Place]
 
 	Contract, Topology, Space string
 	Dir                       string             // the space directory, which may be absent

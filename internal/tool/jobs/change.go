@@ -97,7 +97,7 @@ func (c Changer) Provision(env *space.Env, w *workspace.Workspace, req space.Req
 
 // Revocation says whom to revoke.
 type Revocation struct {
-	User     string // as for [space.User], or another program's signing key
+	User     string // as for [revoke.User], or another program's signing key
 	Account  string
 	Outdated bool // instead of a user, all credentials that have more than the contract gives
 }

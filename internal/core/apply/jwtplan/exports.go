@@ -16,6 +16,16 @@ type Passage struct {
 	Kind          jwt.ExportType
 }
 
+// ByAccount lists each passage under the account that exports it, and under the account that imports it.
+func ByAccount(all []Passage) map[string][]Passage {
+	byAccount := map[string][]Passage{}
+	for _, x := range all {
+		byAccount[x.From] = append(byAccount[x.From], x)
+		byAccount[x.To] = append(byAccount[x.To], x)
+	}
+	return byAccount
+}
+
 // Passages returns the exports and imports of a space, in the order of the rows.
 func Passages(ct *contract.Contract, t *contract.Topology, space string) ([]Passage, error) {
 	scope, err := compile.NewScope(ct, t, nil, compile.Input{Values: map[string]any{compile.SpaceParam: space}})

@@ -53,11 +53,7 @@ func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name
 		if err != nil {
 			return nil, nil, err
 		}
-		exportImports := map[string][]jwtplan.Passage{}
-		for _, link := range links {
-			exportImports[link.From] = append(exportImports[link.From], link)
-			exportImports[link.To] = append(exportImports[link.To], link)
-		}
+		exportImports := jwtplan.ByAccount(links)
 		for _, account := range t.Accounts {
 			acc := accounts[account]
 			knownKeys, err := knownSigners(d, info, acc)

@@ -43,8 +43,7 @@ func (r *Rounds) addConditions(ctx context.Context, report *doctor.Report) {
 		ownBroker := r.dir.Announced(ctx)
 		if ownBroker != nil && ownBroker.ServerID == r.Conn.ConnectedServerId() && r.Conn.ConnectedClusterName() == "" {
 			evidence.Reaches = condition.OwnBroker
-			recorded, _ := r.dir.Servers() // the conditions report a file that cannot be read
-			if slices.ContainsFunc(recorded, func(k keydir.Server) bool { return k.By == keydir.ByFlag }) {
+			if named, _ := condition.HasNamedServers(r.dir); named { // the conditions report a file that cannot be read
 				evidence.InSync = false // this broker loads the directory's accounts, so it says nothing about those servers
 				evidence.Compared = false
 			}

@@ -51,7 +51,7 @@ func (s *Server) enterHosts(ctx context.Context, _ api.Done) (done api.Done, err
 	return done, err
 }
 
-// EnterHosts is a [space.EnterAlone]. It is the space's plane for a moment, and serves nobody.
+// EnterHosts is a [space.EnterWithoutPlane]. It is the space's plane for a moment, and serves nobody.
 func EnterHosts(env *space.Env, r space.Request) error {
 	s := &Server{config: Config{Env: env, Space: r}, log: slog.New(slog.DiscardHandler)}
 	s.life, s.end = context.WithCancelCause(context.Background())

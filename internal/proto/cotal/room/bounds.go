@@ -139,7 +139,7 @@ func (k *Keeper) deriveBound(ctx context.Context, storage int64) error {
 }
 
 // TakeOverBound removes the broker's bound from CHAT, at which it would drop the oldest posts of all channels. A space has that bound until it
-// gets its plane; see [space.Limited].
+// gets its plane; see [record.Limited].
 func (k *Keeper) TakeOverBound(ctx context.Context) error {
 	if b := k.bounds.Load(); !b.shared || !b.stated {
 		return nil
