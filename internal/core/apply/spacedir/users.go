@@ -72,11 +72,27 @@ func (r *Rollout) readAccounts() error {
 		for _, key := range sorted.Keys(acc.Claims.SigningKeys) {
 			scope := jwtplan.ScopeIn(acc.Claims, key)
 			ofThisSpace := scope != nil && strings.HasPrefix(scope.Role, s.Name+"/")
-			if ofThisSpace && !p.Recorded(key) {
-				p.Dropped = append(p.Dropped, key)
+			if !ofThisSpace || p.Recorded(key) {
+				continue
+			}
+			if err := r.dropUnrecordedKey(key); err != nil {
+				return err
 			}
 		}
 	}
+	return nil
+}
+
+// dropUnrecordedKey plans to remove a scoped key that space.yaml lacks. A key signs only after it is recorded, so one with valid credentials is
+// no leftover of a killed run: space.yaml has lost it.
+func (r *Rollout) dropUnrecordedKey(key string) error {
+	signed := r.planner.Credentials(func(i keydir.Issued) bool { return i.Issuer == key })
+	if len(signed) > 0 && !r.req.Force {
+		return exit.Refused(fmt.Errorf("space.yaml lacks the signing key %s, whose removal would lock out %s; nothing was changed",
+			key, apply.Names(minted.HolderNames(signed))), "restore space.yaml from a backup, or give up these credentials with --force")
+	}
+	r.planner.Dropped = append(r.planner.Dropped, key)
+	r.planner.Reissue(signed, true, "space.yaml lacks its signing key")
 	return nil
 }
 
