@@ -35,6 +35,8 @@ var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
 	{Name: "foreign stream", Run: foreignStream},
 	{Name: "foreign consumer", Run: foreignConsumer()},
 	{Name: "foreign consumer: once fitted", Run: foreignConsumer(consumer{stream: "ORDERS", name: "theirs", filter: "orders.>", ofClient: true})},
+	{Name: "archive of a work queue", Run: archivedWorkQueue, Gaps: guarantee.On("the queue has lost", onContract, onDir, onState, onConf, onNsc)},
+	{Name: "rename with a source", Run: renamedWithSource, Gaps: guarantee.On("gets it again", onContract, onDir, onState, onConf, onNsc)},
 }}
 
 func limit(key string, value any) func(*site) {
@@ -182,5 +184,41 @@ func foreignConsumer(earlier ...consumer) func(*guarantee.T, *site) {
 		if s.holdings()["ORDERS/theirs"] != before {
 			t.Violated("another program's consumer was narrowed without consent")
 		}
+	}
+}
+
+// The server acknowledges the jobs that it copies, so a work queue deletes those for which no worker has a consumer yet.
+func archivedWorkQueue(t *guarantee.T, s *site) {
+	s.streams["ORDERS"]["retention"] = "workqueue"
+	removeReader(s)
+	s.deploy()
+	s.login("till").store("orders.eu")
+	s.streams["ARCHIVE"] = settings{"sources": []string{"ORDERS"}}
+	if s.change().want(0, 3).code != 0 {
+		return
+	}
+	natstest.Until(t, "the archive to take the job", func() bool {
+		stores := s.stores()
+		return stores["ARCHIVE"].State.Msgs == 1 && stores["ORDERS"].State.Msgs == 0
+	})
+	t.Violated("without consent the queue has lost its job")
+}
+
+// The new stream copies the old one, and the reader gets a new consumer on it.
+func renamedWithSource(t *guarantee.T, s *site) {
+	s.deploy()
+	s.login("till").store("orders.done")
+	if got := s.login("packer").takes("ORDERS.packing"); got != "orders.done" {
+		t.Fatalf("the control got %q", got)
+	}
+	s.streams["ORDERS"]["subjects"] = []string{"retired"}
+	s.streams["SALES"] = settings{"subjects": []string{"orders.>"}, "sources": []string{"ORDERS"}}
+	s.profiles["packer"].consume.stream = "SALES"
+	if s.change().want(0, 3).code != 0 {
+		return
+	}
+	natstest.Until(t, "the copy of the message", func() bool { return s.stores()["SALES"].State.Msgs == 1 })
+	if got := s.login("packer").takes("SALES.packing"); got != "" {
+		t.Violated("the reader has processed %s, and gets it again without consent", got)
 	}
 }

@@ -70,7 +70,7 @@ func entryOf(id string) string { return "user." + subject.Encode(id) }
 func (c *callout) admit(id string) *person {
 	if c.entries {
 		nc := c.logIn(c.near(), append(loginOptions{nats.CustomInboxPrefix("_INBOX_login-writer")}, c.writer...))
-		natstest.Must(nc.Request("$KV.logins."+entryOf(id), []byte(`{"state": "active"}`), natstest.Patience))(c.t)
+		natstest.Must(nc.Request("$KV.logins."+entryOf(id), []byte(`{"state": "active", "team": "ops"}`), natstest.Patience))(c.t)
 		nc.Close()
 	}
 	token := bearerOf(id)

@@ -39,6 +39,8 @@ func fitSuite() suite {
 		{Name: "no usable key", Run: noUsableKey, NotApplicable: withoutOwnRules},
 		{Name: "name unlisted", Run: editReadmits(setup{}, `(?s)revoked:.*`), NotApplicable: withoutOwnRules},
 		{Name: "entry not required", Run: editReadmits(setup{entries: true}, `  must: .*\n`), NotApplicable: withoutOwnRules},
+		{Name: "edited condition of an entry", Run: editedCondition, NotApplicable: withoutOwnRules,
+			Gaps: guarantee.On("FIT, although a revoked person logs in", byOperator, byConf)},
 		{Name: "server without callout", Run: calloutOfEachServer, NotApplicable: guarantee.On("no file holds it", byMint, byList, byOperator, byPlane)},
 		{Name: "lost row", Run: lostRow, NotApplicable: withoutMatrix},
 		{Name: "reader loses its grant", Run: readerLosesGrant, NotApplicable: withoutOwnRules},
@@ -204,6 +206,17 @@ func (h harness) passesReview() bool {
 	h.mustRun("revoke --outdated" + h.reach(""))
 	h.serve()
 	return true
+}
+
+// editedCondition lets the rule ask for a field of the entry that a revocation leaves as it is.
+func editedCondition(t *guarantee.T, h harness) {
+	alice := h.startWorking(setup{entries: true})
+	h.must(h.revoke(alice))
+	h.edit(loginsFile, `where: \{state: active\}`, "where: {team: ops}")
+	h.restartIssuer()
+	if len(h.logInAll(h.near(), alice)) > 0 {
+		h.wantNoticed(t, "a revoked person logs in", "revoked")
+	}
 }
 
 func lostRow(t *guarantee.T, h harness) {
