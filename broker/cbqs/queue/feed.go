@@ -167,7 +167,7 @@ func (f *feed) deal(at group.Moment) (plan, error) {
 	now, rate := q.qs.config.Now(), q.durableSettings().MaxDeliveredBytesPerSec
 	for turns := slices.Clone(f.waiting); len(turns) > 0; turns = turns[1:] {
 		p := turns[0]
-		if g.Room(at, p.holder) != nil {
+		if p.ctx.Err() != nil || g.Room(at, p.holder) != nil {
 			continue
 		}
 		r, need, err := f.nextReader(at)

@@ -24,8 +24,9 @@ type member struct {
 // pull is a member's request for records. The feed fills it under the queue's lock.
 type pull struct {
 	*member
-	credit     uint64 // remaining credit
-	first      bool   // deliver the first record even if it exceeds the credit
+	ctx        context.Context // of the request; it ends some time before the member withdraws the pull
+	credit     uint64          // remaining credit
+	first      bool            // deliver the first record even if it exceeds the credit
 	deliveries []cbqs.Delivery
 	needed     uint32
 }
@@ -97,7 +98,8 @@ func (m *member) requestLeases(ctx context.Context, credit uint64) (*pull, error
 	f := m.feed
 	if !m.asked {
 		f.q.mu.Lock()
-		f.waiting, m.asked = append(f.waiting, &pull{member: m, credit: credit, first: m.anySize}), true
+		f.waiting = append(f.waiting, &pull{member: m, ctx: ctx, credit: credit, first: m.anySize})
+		m.asked = true
 		f.q.mu.Unlock()
 		f.wake()
 	}

@@ -148,6 +148,9 @@ func (w *cbqsWorker) handleAll() error {
 			}
 		}
 		if d == nil && w.stopped(w.h.app, err) {
+			if len(w.Command) > 0 && w.deferred {
+				w.leave()
+			}
 			return nil
 		} else if d == nil {
 			return err

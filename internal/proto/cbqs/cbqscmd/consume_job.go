@@ -34,9 +34,8 @@ func (w *cbqsWorker) begin(d *cbqs.Delivery) (bool, error) {
 	if !w.deferred {
 		return true, nil
 	}
-	if err := w.h.app.Ctx.Err(); err != nil { // credit for a large record that went to another worker may have leased many small ones
-		w.sub.Close()
-		w.release(append(buffered(w.sub), *d.Lease))
+	if err := w.h.app.Ctx.Err(); err != nil {
+		w.leave(*d.Lease)
 		return false, err
 	}
 	err := w.hold(w.h.app.Ctx, d)

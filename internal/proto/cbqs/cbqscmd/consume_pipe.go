@@ -2,7 +2,6 @@ package cbqscmd
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -191,28 +190,10 @@ func (w *cbqsWorker) giveBack() (records int) {
 	for _, r := range w.pipe.unread {
 		leases = append(leases, r.lease)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout.Duration())
-	defer cancel()
-	w.awaitLeased(ctx)
-	w.sub.Close()
-	leases = append(leases, buffered(w.sub)...)
-	w.release(leases)
+	records = w.leave(leases...)
 	if len(w.pipe.unread) > 0 && !w.leasesAhead() {
 		w.h.note("the group makes only one attempt, so it does not deliver record %d again", w.pipe.unread[0].sequence)
 		return 0
 	}
-	return len(leases)
-}
-
-// awaitLeased waits for the records that the broker leases on the credit that it still has. Closing the subscription would drop them, and
-// nothing could end their leases. It does not call Next, which would give more credit.
-func (w *cbqsWorker) awaitLeased(ctx context.Context) {
-	const mostRounds = 4 // a slow producer could take long to use the credit up
-	for range mostRounds {
-		before := w.sub.Buffered()
-		_, err := w.h.Do(ctx, &cbqs.GetGroup{LaneID: w.group.LaneID, GroupID: w.group.GroupID}) // answered when earlier leases are stored
-		if err != nil || retry.Sleep(ctx, deliveryLag) != nil || w.sub.Buffered() == before {
-			return
-		}
-	}
+	return records
 }

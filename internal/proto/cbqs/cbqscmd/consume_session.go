@@ -109,6 +109,31 @@ func (w *cbqsWorker) reopen(ctx context.Context) error {
 	return err
 }
 
+// leave closes the subscription, and ends the given leases and those that the worker has not taken up. A worker with a job has such leases
+// too: its credit for a large record that went to another worker may have leased many small ones.
+func (w *cbqsWorker) leave(leases ...cbqs.ID) (records int) {
+	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout.Duration())
+	defer cancel()
+	w.awaitLeased(ctx)
+	w.sub.Close()
+	leases = append(leases, buffered(w.sub)...)
+	w.release(leases)
+	return len(leases)
+}
+
+// awaitLeased waits for the records that the broker leases on the credit that it still has. Closing the subscription would drop them, and
+// nothing could end their leases. It does not call Next, which would give more credit.
+func (w *cbqsWorker) awaitLeased(ctx context.Context) {
+	const mostRounds = 4 // a slow producer could take long to use the credit up
+	for range mostRounds {
+		before := w.sub.Buffered()
+		_, err := w.h.Do(ctx, &cbqs.GetGroup{LaneID: w.group.LaneID, GroupID: w.group.GroupID}) // answered when earlier leases are stored
+		if err != nil || retry.Sleep(ctx, deliveryLag) != nil || w.sub.Buffered() == before {
+			return
+		}
+	}
+}
+
 // buffered returns the leases of the records that an ended subscription still holds.
 func buffered(sub *client.Subscription) (leases []cbqs.ID) {
 	for range sub.Buffered() {

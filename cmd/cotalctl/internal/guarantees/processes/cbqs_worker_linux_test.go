@@ -42,6 +42,7 @@ func TestCBQSWorker(t *testing.T) {
 		"a job outlasts the longest lease":   longJob,
 		"a record kills its workers":         deadlyRecord,
 		"a signal leaves the queued records": queuedJobs,
+		"a closed subscription has credit":   closedWithCredit,
 		"a revoked grant":                    revokedGrant,
 		"readers leave":                      func(u *cbqsUser) { manyReaders(u, false) },
 		"consumers are killed":               func(u *cbqsUser) { manyReaders(u, true) },
@@ -106,6 +107,24 @@ func queuedJobs(u *cbqsUser) {
 		}
 	}
 	u.shows("1", 9, 0, 0)
+}
+
+// closedWithCredit ends a lease right behind the close of a subscription that has credit left. The record must wait for another consumer.
+func closedWithCredit(u *cbqsUser) {
+	u.append(0, 1, 10)
+	u.run(0, "group create")
+	s := u.session()
+	for range 200 {
+		sub := natstest.Must(s.Subscribe(u.Context(), cbqs.OpenSubscription{Group: &cbqs.GroupSource{GroupID: 1}}))(u)
+		record := natstest.Must(sub.Next(u.Context()))(u)
+		natstest.Must(s.Send(u.Context(), &cbqs.CloseSubscription{SubscriptionID: sub.ID()}))(u)
+		natstest.Must(s.Do(u.Context(), &cbqs.GiveBack{Lease: *record.Lease}))(u)
+		sub.Close()
+		u.shows("1", 1, 0, 0)
+		if u.Failed() {
+			return
+		}
+	}
 }
 
 // manyReaders leaves records leased and unread more often than they have attempts.
