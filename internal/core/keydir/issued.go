@@ -3,6 +3,7 @@ package keydir
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"path/filepath"
@@ -13,7 +14,9 @@ import (
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
 )
 
 // issuedSuffix ends the file name of a credential's record, EXPIRES-USER.json. The name alone shows whether the record has expired.
@@ -128,8 +131,7 @@ func (d *Dir) dropIssued(space string, drop func(user string, expires int64) boo
 		return err
 	}
 	for _, n := range names {
-		user := strings.TrimSuffix(n[strings.LastIndex(n, "-")+1:], issuedSuffix)
-		if expires, ok := issuedName(n); ok && drop(user, expires) {
+		if expires, ok := issuedName(n); ok && drop(issuedUser(n), expires) {
 			if err := files.Remove(d.join(filepath.Join(issuedRel(space), n))); err != nil {
 				return fmt.Errorf("record: %w", err)
 			}
@@ -148,7 +150,16 @@ func issuedName(file string) (expires int64, ok bool) {
 	return expires, err == nil
 }
 
+// issuedUser returns the user key in a record's file name.
+func issuedUser(file string) string {
+	return strings.TrimSuffix(file[strings.LastIndex(file, "-")+1:], issuedSuffix)
+}
+
+// ErrUnreadRecord says that the directory has issued a credential, and cannot tell for whom.
+var ErrUnreadRecord = errors.New("the record of a credential cannot be read")
+
 // Issued returns the records of a space's unexpired credentials: first the listed users' records, then the others by expiry and user.
+// With [ErrUnreadRecord], it still returns the records that it could read.
 func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 	if err := checkName("space", space); err != nil {
 		return nil, err
@@ -162,6 +173,7 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 		return nil, err
 	}
 	out := append([]Issued{}, slices.DeleteFunc(listedUsers.Records(), func(i Issued) bool { return i.Expires < now.Unix() })...)
+	var damage error
 	for _, n := range names {
 		expires, ok := issuedName(n)
 		if !ok || expires < now.Unix() {
@@ -170,16 +182,16 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 		rel := filepath.Join(issuedRel(space), n)
 		var i Issued
 		there, err := d.readJSON(rel, &i)
-		if err != nil {
-			return nil, err
+		if there && (i.User != issuedUser(n) || i.Expires != expires) {
+			err = fmt.Errorf("%s: the record of user %s does not match the name of the file", d.join(rel), i.User)
 		}
-		if !there {
-			continue // the record expired and was just deleted
+		switch {
+		case err != nil && damage == nil:
+			damage = exit.Failed(fmt.Errorf("%w: %w", ErrUnreadRecord, err),
+				"repair the file, or copy it from a backup; or run cotalctl revoke "+show.Arg(issuedUser(n))+", and then delete the file")
+		case err == nil && there: // otherwise the record expired and was just deleted
+			out = append(out, i)
 		}
-		if !strings.Contains(n, "-"+i.User+issuedSuffix) || i.Expires != expires {
-			return nil, fmt.Errorf("%s: the record of user %s does not match the name of the file", d.join(rel), i.User)
-		}
-		out = append(out, i)
 	}
-	return out, nil
+	return out, damage
 }

@@ -22,15 +22,16 @@ const expiryMargin = 24 * time.Hour
 func revokedRel(space string) string { return filepath.Join("spaces", space, revokedFile) }
 
 // RecordRevoked stores how long each user's revocation is needed. Call it before EnsureAccount revokes the users. known adds credentials that the
-// directory has no record of. A revocation stays forever if no credential of the user is known, if a credential never expires, or if the user was
-// revoked earlier without an entry.
+// directory has no record of. A revocation stays forever if no credential of the user is known, if a record cannot be read, if a credential never
+// expires, or if the user was revoked earlier without an entry.
 func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now time.Time) error {
 	users = slices.DeleteFunc(slices.Clone(users), func(u string) bool { return !nkeys.IsValidPublicUserKey(u) })
 	if len(users) == 0 { // "*" covers unknown users, so it never expires
 		return nil
 	}
 	records, err := d.Issued(space, now)
-	if err != nil {
+	incomplete := errors.Is(err, ErrUnreadRecord) // a credential of these users may outlive those on record
+	if err != nil && !incomplete {
 		return err
 	}
 	listedUsers, err := d.Roster(space)
@@ -57,7 +58,7 @@ func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now ti
 	for _, user := range users {
 		neededUntil, hasEntry := until[user]
 		revokedForever := revoked[user] && !hasEntry
-		if expires, allExpire := lastExpiry(user, records); allExpire && !revokedForever {
+		if expires, allExpire := lastExpiry(user, records); allExpire && !revokedForever && !incomplete {
 			until[user] = max(neededUntil, expires)
 		} else {
 			delete(until, user) // without an entry, the revocation stays forever

@@ -152,6 +152,8 @@ func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 		return space.EndUnrecordedPeriod(s, secretsToo)
 	case !r.target.named:
 		return nil
+	case r.target.unread != nil:
+		return exit.Refused(fmt.Errorf("%s, but %w", done, r.target.unread), exit.Advice(r.target.unread))
 	}
 	if err := condition.FailureAfter(s.Facts(), condition.RevokeByRecord, done); err != nil {
 		return err

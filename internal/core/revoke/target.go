@@ -31,6 +31,7 @@ type revokeTarget struct {
 	given  []keydir.Issued // the credentials in the files that were named
 	unsure []keydir.Issued // credentials that may belong to the named user; they are not revoked
 	named  bool            // the argument is a name, which covers only the keys on record
+	unread error           // why the name may have a further credential
 }
 
 // resolver finds the users that an argument stands for. It reads the accounts once, however many users are revoked.
@@ -38,6 +39,7 @@ type resolver struct {
 	space       *space.Space
 	chosen      []string // the names of the accounts to revoke in
 	records     []keydir.Issued
+	unread      error          // why records lacks a credential; a key, a file and "*" are revoked without it
 	listedUsers *keydir.Roster // the users whom the policy lists
 
 	named     []keydir.Issued // the credentials that have a name; includes expired ones of listed users, because apply would renew them
@@ -50,16 +52,16 @@ func newResolver(s *space.Space, chosen []string) (*resolver, error) {
 	if err != nil {
 		return nil, err
 	}
-	records, err := s.Dir.Issued(s.Name, s.Env.Now())
-	if err != nil {
-		return nil, err
+	records, unread := s.Dir.Issued(s.Name, s.Env.Now())
+	if unread != nil && !errors.Is(unread, keydir.ErrUnreadRecord) {
+		return nil, unread
 	}
 	accountOf, err := s.AccountNames()
 	if err != nil {
 		return nil, err
 	}
 	hasName := func(i keydir.Issued) bool { return i.Name != "" || i.Alias != "" }
-	return &resolver{space: s, chosen: chosen, records: records, listedUsers: listed, accountOf: accountOf,
+	return &resolver{space: s, chosen: chosen, records: records, unread: unread, listedUsers: listed, accountOf: accountOf,
 		named: slice.Filter(append(listed.Records(), records...), hasName),
 		users: sync.OnceValue(func() *minted.Users { return minted.UsersOf(s.Contract, records) })}, nil
 }
@@ -109,6 +111,8 @@ func (r *resolver) targetOf(arg string) (revokeTarget, error) {
 	switch {
 	case err != nil || len(t.users) > 0:
 		return t, err
+	case r.unread != nil:
+		return revokeTarget{}, r.unread
 	case fileErr != nil:
 		return revokeTarget{}, exit.Failed(fileErr, "no unexpired credential on record has that name either; "+r.unknownNameHint(arg))
 	}
@@ -169,7 +173,7 @@ func (r *resolver) byName(name string) (revokeTarget, error) {
 			return revokeTarget{}, err
 		}
 	}
-	return revokeTarget{users: minted.Keys(creds), named: true, unsure: unsure}, nil
+	return revokeTarget{users: minted.Keys(creds), named: true, unsure: unsure, unread: r.unread}, nil
 }
 
 // recordsOf finds the credentials of a name, whether apply or mint has issued them.
