@@ -66,7 +66,7 @@ func (l *Link) ResolverOf(id string) census.Resolver {
 	switch {
 	case cache || l.noFull:
 		return census.CacheResolver
-	case known || l.full >= len(l.Servers):
+	case known || l.full >= len(l.Servers): // it has answered a push as a full resolver, or all servers answer lookups
 		return census.FullResolver
 	}
 	return census.UnknownResolver
@@ -85,8 +85,8 @@ func (l *Link) MaxPayload() int {
 // the others, and doubles whenever a server has not answered in time.
 func (l *Link) wait() time.Duration { return max(l.patience, 500*time.Millisecond) }
 
-// silent returns the names of the servers that have not answered. If there are any, it doubles the wait.
-func (l *Link) silent(answered map[string]string) (names []string) {
+// noteSilent returns the names of the servers that have not answered. If there are any, it doubles the wait.
+func (l *Link) noteSilent(answered map[string]string) (names []string) {
 	for id, name := range l.Servers {
 		if _, has := answered[id]; !has {
 			names = append(names, name)

@@ -43,8 +43,9 @@ func (w *Writer) newPushLock() *pushLock {
 
 // otherRun is another run that claims the push lock.
 type otherRun struct {
-	ticket, from string
-	unseen       error // a server has not listed its connections, so another run may exist
+	ticket string
+	from   string // its IP address, or "this machine"
+	unseen error  // a server has not listed its connections, so another run may exist
 }
 
 func (r *otherRun) refusal() error {
@@ -112,12 +113,15 @@ func (p *pushLock) bypass(ctx context.Context, push func() error) error {
 // errLockReleased means that a push was not sent, because the run has released the push lock. The run must read the servers again.
 var errLockReleased = errors.New("the turn was given up")
 
-// guard returns the context for pushes. A shared state is saved before each push, and its store can be slow or unreachable. The run then
-// releases the lock's subscriptions, so that a revocation need not wait for that store, and the push fails with errLockReleased.
+// guard returns the context for pushes. If the directory is a shared state, each push first saves it to its remote store, which can be slow or
+// unreachable. If a save takes longer than p.saveTime, the run withdraws its claim, so that a revocation need not wait for that store. It still
+// waits for the save, and the push then fails with errLockReleased, or with the error of the save.
 func (p *pushLock) guard(ctx context.Context) context.Context {
-	return effect.Guard(ctx, func() error {
+	saveState := func() error { return effect.Before(ctx) } // does nothing for a plain directory
+
+	return effect.Guard(ctx, func() error { // [Link.send] calls this in place of saveState
 		saved := make(chan error, 1)
-		go func() { saved <- effect.Before(ctx) }()
+		go func() { saved <- saveState() }()
 		select {
 		case err := <-saved:
 			return err
@@ -162,7 +166,7 @@ func (p *pushLock) unsubscribe(ctx context.Context) {
 }
 
 // oldestOtherRun returns nil if no other run claims the lock. If only some servers answer, it assumes such a run on the others. If the servers
-// cannot be asked at all, it assumes none, and only the directory's lock protects a push.
+// cannot be asked at all, it assumes none, and only the directory's lock protects a push. A missing answer also doubles the link's wait.
 func (p *pushLock) oldestOtherRun(ctx context.Context) (oldest *otherRun) {
 	for _, l := range p.remote() {
 		var listed []census.Connection

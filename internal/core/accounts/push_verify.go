@@ -35,7 +35,8 @@ func (w *Writer) PushAndVerify(ctx context.Context) (PushResult, error) {
 
 // PushAndVerifySystem is like [Writer.PushAndVerify], but only for the system account.
 func (w *Writer) PushAndVerifySystem(ctx context.Context) (PushResult, error) {
-	return w.pushAndVerify(ctx, false)
+	const withSpace = false
+	return w.pushAndVerify(ctx, withSpace)
 }
 
 // pushRun holds the state of one call of [Writer.PushAndVerify].
@@ -200,12 +201,13 @@ func (c *pushRun) push(lock *pushLock, pending []pendingPush) error {
 	return nil
 }
 
+// explained adds the account's name to an error, and for most errors a hint.
 func explained(a *keydir.Account, err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, ErrNoResolver), errors.Is(err, ErrNotCached), errors.Is(err, ErrUntrusted), errors.Is(err, ErrNotEnforced):
-		// The command knows the remedy.
+		// No hint is added here, because the calling command knows the remedy.
 		return fmt.Errorf("account %s: %w", a.Name, err)
 	}
 	return connect.Explained("account "+a.Name, err)
@@ -225,7 +227,8 @@ func (c *pushRun) accounts() (all []*keydir.Account, err error) {
 	return append(all, c.Dir.System()), nil
 }
 
-// compare reads the servers and then the directory, and returns the JWTs that the servers lack.
+// compare reads the servers and then the directory, and returns the JWTs that the servers lack. On the way it may write to the directory: it
+// applies deferred revocation sets, and merges the servers' changes. An account whose merge fails is recorded in c.failed.
 func (c *pushRun) compare() (pending []pendingPush, err error) {
 	all, err := c.accounts()
 	if err != nil {
@@ -294,7 +297,7 @@ func (c *pushRun) pushOnlyIfLocked(err error) error {
 	return err
 }
 
-// wantedJWT returns the JWT that the servers should have. Normally that is the directory's JWT, after it has stored the changes of other programs.
+// wantedJWT stores the changes of other programs in the directory, and returns the JWT that the servers should have: normally the directory's.
 // If that JWT must not be pushed, it is the servers' newest JWT with only revocations and key removals added, or "" if no server has the account.
 func (c *pushRun) wantedJWT(a *keydir.Account) (string, error) {
 	merge := c.mergeAccount
@@ -302,7 +305,7 @@ func (c *pushRun) wantedJWT(a *keydir.Account) (string, error) {
 		merge = c.mergeSystem
 	}
 	token, err := merge(a)
-	if token != "" {
+	if token != "" { // the directory's JWT may be pushed
 		return token, err
 	}
 	if err := c.pushOnlyIfLocked(err); err != nil {
@@ -344,7 +347,7 @@ func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 	return token, err
 }
 
-// mergeSystem is like mergeAccount, but for the system account.
+// mergeSystem is like mergeAccount, but for the system account. It sets c.SystemAhead if the servers have changes that cannot be merged.
 func (c *pushRun) mergeSystem(a *keydir.Account) (token string, err error) {
 	seen := c.seen[a.Public]
 	serversDiffer := slices.ContainsFunc(seen, func(serverJWT string) bool { return serverJWT != a.JWT })
@@ -370,6 +373,7 @@ func (c *pushRun) mergeSystem(a *keydir.Account) (token string, err error) {
 	return c.Dir.System().JWT, nil
 }
 
+// mergeSystem stores the system account with the changes in serverJWTs and the revocations in more, and prints a note of what it merged.
 func (r Locked) mergeSystem(serverJWTs []string, more jwt.RevocationList) error {
 	merged, err := r.w.Dir.MergeSystem(serverJWTs, more, r.w.Now())
 	r.w.reportMerged(merged)

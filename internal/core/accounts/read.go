@@ -56,7 +56,7 @@ func (l *Link) Read(ctx context.Context, account string) (v Versions, err error)
 	if denied && !l.noFull { // a contract may not allow its doctor this request, so the stored JWTs must do
 		return Versions{Stored: v.Stored}, nil
 	}
-	v.Silent = l.silent(v.Enforced)
+	v.Silent = l.noteSilent(v.Enforced)
 	if !loadFirst { // "" then means only that the server has not loaded the account yet; after a load, it means that the server cannot find it
 		maps.DeleteFunc(v.Enforced, func(_, token string) bool { return token == "" })
 	}
@@ -103,7 +103,7 @@ func (l *Link) enforcedJWTs(ctx context.Context, account string, loadFirst bool)
 	answers, err := l.ask(ctx, pingAccount, map[string]any{"account": account}, l.wait())
 	serverJWTs := map[string]string{}
 	for id, answer := range answers {
-		if !answer.Spared { // Spared: the server was not asked, see storedByAll
+		if !answer.Spared { // a spared server was not asked, because its answer would be too large
 			serverJWTs[id] = answer.AccountJWT()
 		} else if token, agreed := l.storedByAll(ctx, account); agreed {
 			serverJWTs[id] = token
@@ -126,7 +126,7 @@ func (l *Link) storedByAll(ctx context.Context, account string) (token string, a
 // fetchTime is how long a server may search its peers for an account.
 const fetchTime = 2 * time.Second
 
-// load makes every server load an account from its resolver, as the account's next client would.
+// load makes every server load an account from its resolver, as the account's next client would. Listing its connections has that effect.
 func (l *Link) load(ctx context.Context, account string) error {
 	_, err := l.ask(ctx, census.AllConnections, map[string]any{"acc": account, "limit": 1}, fetchTime+l.wait())
 	return err
@@ -158,7 +158,7 @@ func (l *Link) Enforced(ctx context.Context, account string) (map[string]string,
 	return serverJWTs, err
 }
 
-// ReadAll returns the distinct JWTs that the servers have for some accounts, by public key. nc is a connection of the doctor role.
+// ReadAll returns the distinct JWTs that the servers have for some accounts, by public key. nc must be usable as [Link.Doctor].
 func ReadAll(ctx context.Context, nc *nats.Conn, now func() time.Time, keys []string) (map[string][]string, error) {
 	link := &Link{Doctor: nc}
 	if err := link.Count(ctx, min(nc.Opts.Timeout, fetchTime), now); err != nil {

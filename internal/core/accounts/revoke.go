@@ -12,10 +12,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Revoke stores the revocation set that build returns, and keeps it so that [Writer.PushAndVerify] pushes it even where it was not stored.
-// It calls build after it has tried to lock the accounts, because another command may renew a credential until then. Without the lock, it defers
-// the set for the next command that gets the lock.
-// The set is not stored for an account that another copy of the directory has changed: a later date would hide how old this copy is.
+// Revoke writes the revocation set that build returns into the directory's accounts. If it cannot get the lock, or w.PushOnly is set, it defers the
+// set for the next command that gets the lock. It skips an account that another copy of the directory has changed, because a later date would hide
+// how old this copy is. In all cases w keeps the set, and [Writer.PushAndVerify] pushes it.
+// build is called only after the attempt to lock the accounts, because another command may renew a credential until then.
 func (w *Writer) Revoke(ctx context.Context, build func() (keydir.RevocationSet, error)) (err error) {
 	if !w.PushOnly {
 		locked := false
@@ -86,7 +86,7 @@ func (r Locked) revoke(set keydir.RevocationSet) error {
 	for _, a := range all {
 		serverJWTs := w.lastRead(a.Public)
 		unaffected := len(set.Users[a.Public]) == 0 && len(set.Signers[a.Public]) == 0
-		if unaffected || w.Dir.CheckCurrent(a, serverJWTs) != nil {
+		if unaffected || w.Dir.CheckCurrent(a, serverJWTs) != nil { // CheckCurrent fails if another copy has changed the account
 			continue
 		}
 		if _, _, err := r.Ensure(RevocationSpec(a, set, serverJWTs, w.Now())); err != nil {

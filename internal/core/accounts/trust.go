@@ -25,16 +25,16 @@ func (l *Link) CheckTrusts(account, key string) error {
 	if l.Census != nil {
 		members = l.Census.Members()
 	}
-	shown := slice.Filter(members, func(s *census.Server) bool { return len(s.Operators) > 0 })
-	refusing := slice.Filter(shown, func(s *census.Server) bool { return !slices.Contains(s.Keys(), key) })
+	reporting := slice.Filter(members, func(s *census.Server) bool { return len(s.Operators) > 0 }) // servers that report their trusted keys
+	refusing := slice.Filter(reporting, func(s *census.Server) bool { return !slices.Contains(s.Keys(), key) })
 	if len(refusing) > 0 {
 		names := strings.Join(sorted.Set(sorted.Values(census.Names(refusing))), ", ")
 		return fmt.Errorf("server %s does not trust the key %s, so %w", names, key, ErrUntrusted)
 	}
-	allShown := len(shown) > 0 && len(shown) == len(members)
+	allReport := len(reporting) > 0 && len(reporting) == len(members)
 	signers := l.signers[account]
 	signedByOthers := len(signers) > 0 && !slices.Contains(signers, key)
-	if signedByOthers && !allShown {
+	if signedByOthers && !allReport {
 		return fmt.Errorf("the servers have the account under another key than %s, and do not show whom they trust; if not that key, %w",
 			key, ErrUntrusted)
 	}

@@ -26,11 +26,12 @@ func (w *Writer) Renew(ctx context.Context, rand io.Reader) error {
 	return err
 }
 
+// pushRenewal drafts the next system account and its credentials, pushes the account, and then stores both.
 func (w *Writer) pushRenewal(ctx context.Context, rand io.Reader) error {
 	lock := w.newPushLock()
 	defer lock.release(ctx)
-	lock.acquire(ctx, w.Wait)
-	lock.subscribe(ctx) // continue even if a frozen run has the lock, or the credentials would expire
+	lock.acquire(ctx, w.Wait) // continue even if a frozen run keeps the lock, or the credentials would expire
+	lock.subscribe(ctx)       // a failed acquire may have left this run without a claim
 	// Listen before reading the servers again, so that no push of another program is missed.
 	w.Links[0].Listen(ctx)
 	w.DropReadings()

@@ -70,7 +70,7 @@ func (w *Writer) ApplyWaiting(ctx context.Context) error {
 	if !w.hasDeferred() {
 		return nil
 	}
-	return w.Update(ctx, func(Locked) error { return nil })
+	return w.Update(ctx, func(Locked) error { return nil }) // Update applies them before any edit
 }
 
 // migrating reports whether the space is being moved or restored. The servers' JWTs then block all connections; the directory's do not.
@@ -96,7 +96,7 @@ func (r Locked) AddSystemKey(serverJWTs []string, o keydir.Options) error {
 	if err != nil {
 		return err
 	}
-	if token != d.System().JWT {
+	if token != d.System().JWT { // the servers have changes or a later date, so an empty edit first merges their JWTs
 		if err := r.EditSystem(serverJWTs, func(*jwt.AccountClaims) {}); err != nil {
 			return err
 		}
@@ -184,7 +184,8 @@ func (w *Writer) Deleted(a *keydir.Account) bool {
 // DropReadings drops the cached JWTs, so that the next read asks the servers again.
 func (w *Writer) DropReadings() { w.known = nil }
 
-// read returns an error only for the first broker. If another broker fails, the run continues without that broker.
+// read returns an account's JWTs on one broker, and caches them in w.known. It returns an error only for the first broker. If another broker
+// fails, or has a JWT that this operator has not signed, the run continues without that broker.
 func (w *Writer) read(ctx context.Context, l *Link, account string) (Versions, error) {
 	if v, has := w.known[l][account]; has || w.lost[l] != nil {
 		return v, nil

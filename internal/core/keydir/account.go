@@ -119,7 +119,7 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 	}
 	token := string(text)
 	c, err := d.decodeAccount(token)
-	if errors.Is(err, jwt.ErrTokenTooLarge) {
+	if errors.Is(err, jwt.ErrTokenTooLarge) { // an earlier release stored a JWT that no server can load
 		if token, err = d.shrink(token); err == nil {
 			c, err = d.decodeAccount(token)
 		}
@@ -146,13 +146,13 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r != nil && slices.Contains(keys, r.New) {
+	if r != nil && slices.Contains(keys, r.New) { // during a rotation, the new key signs as soon as the JWT lists it
 		a.Signing = r.New
 	}
 	return a, nil
 }
 
-// plainSigners returns the directory's unscoped signing keys, sorted.
+// plainSigners returns the directory's unscoped signing keys, sorted. It leaves out those of other writers and of the auth callout service.
 func (a *Account) plainSigners() []string {
 	return slices.DeleteFunc(plainSigners(a.Claims), func(k string) bool {
 		return a.addedByOthers(position{claim: signingKeys, name: k}) || slices.Contains(a.callout.Keys(), k)

@@ -100,7 +100,7 @@ func (e entries) unsigned(issuer string, now time.Time) (string, error) {
 		return "", err
 	}
 	var claims any = c
-	if !reflect.DeepEqual(known, e) {
+	if !reflect.DeepEqual(known, e) { // the library has dropped or altered a claim
 		claims = rawClaims{&c.ClaimsData, e}
 	}
 	return unsigned(claims, &c.ClaimsData, issuer, now)

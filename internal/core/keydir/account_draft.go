@@ -166,14 +166,14 @@ func (m threeWay) lastWithNextKeys() entries {
 	return kept
 }
 
-// fits refuses a JWT that is too large for the servers. revoked is how many revocations the account has so far.
+// fits refuses a JWT that is too large for the servers. text lacks the signature, and revoked is how many revocations the account has so far.
 func (s AccountSpec) fits(text string, revoked int) error {
 	size, most := len(text)+1+signatureSize, min(jwt.MaxTokenSize, cmp.Or(s.MaxJWT, jwt.MaxTokenSize))
 	if size <= most {
 		return nil
 	}
 	hint := "move some profiles to another account; revocations are dropped once their credentials have expired"
-	if size <= jwt.MaxTokenSize {
+	if size <= jwt.MaxTokenSize { // only the servers' max_payload is exceeded
 		hint = "raise max_payload on every server; revocations are dropped once their credentials have expired"
 	}
 	if revoked >= manyRevocations {

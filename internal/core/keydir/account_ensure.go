@@ -31,7 +31,7 @@ func (d *Dir) EnsureAccount(s AccountSpec) (*Account, Change, error) {
 		return nil, "", err
 	}
 	if next.text == "" { // the JWT stays as it is
-		return old, None, errors.Join(d.recordUntrusted(s, old), d.removeLocked(pendingRel(s)))
+		return old, None, errors.Join(d.recordUntrusted(s, old), d.removeIfLocked(pendingRel(s)))
 	}
 	// Write the records before the JWT, which is the commit point.
 	if err := d.writeCovered(old, next.covered, next.expired); err != nil {
@@ -50,7 +50,7 @@ func (d *Dir) EnsureAccount(s AccountSpec) (*Account, Change, error) {
 // makeAccount makes an account that the directory does not have.
 func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
 	paths := cmp.Or(d.listed, new(files.Paths))
-	if err := claimAccounts(paths, d.path, s.Space, s.Account); err != nil { // the plan was checked without the lock
+	if err := claimAccountPaths(paths, d.path, s.Space, s.Account); err != nil { // check for case collisions again, now under the lock
 		return nil, "", err
 	}
 	keys, fresh, err := d.generateAccountKeys(s)
@@ -82,7 +82,7 @@ func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
 
 // firstDraft drafts the first JWT of a new account.
 func (s AccountSpec) firstDraft(keys accountKeys, operator string) (*accountDraft, error) {
-	c, err := s.compose(nil, keys, nil)
+	c, err := s.compose(nil, keys, nil) // no earlier account, and no earlier imports
 	if err != nil {
 		return nil, err
 	}
@@ -94,10 +94,11 @@ func (s AccountSpec) firstDraft(keys accountKeys, operator string) (*accountDraf
 	if err != nil {
 		return nil, err
 	}
-	return &accountDraft{text: text}, s.fits(text, 0)
+	const revokedSoFar = 0
+	return &accountDraft{text: text}, s.fits(text, revokedSoFar)
 }
 
-// writeAccount signs a draft and writes the account's file.
+// writeAccount signs a draft, flags the space as not pushed, writes the account's file, and removes the marker of an unfinished creation.
 func (d *Dir) writeAccount(s AccountSpec, next *accountDraft) (err error) {
 	token := next.text
 	if !next.Adopt { // an adopted JWT comes from the servers, and is signed already
@@ -144,6 +145,7 @@ type accountKeys struct {
 	Signing  string `json:"signing"`
 }
 
+// pendingRel is the marker of an account whose creation is unfinished. It contains the account's [accountKeys].
 func pendingRel(s AccountSpec) string { return accountRel(s.Space, s.Account) + pendingSuffix }
 
 // accountKey is one of the two keys of a new account.

@@ -174,7 +174,7 @@ func (a *Agent) Draw(kind, purpose string, rand io.Reader) (nkeys.KeyPair, strin
 	switch {
 	case err != nil:
 		return nil, "", err
-	case key == nil:
+	case key == nil: // this kind of key does not come from the agent
 		return newKey(prefixOf(kind), rand)
 	}
 	public, err := key.PublicKey()

@@ -36,7 +36,7 @@ func (a *Agent) CheckSize(account string, size, revocations int) error {
 
 // CheckSigner runs [Agent.CheckSize] and [Dir.SignerReady] for the key that signs the directory's accounts. A key in a file always passes.
 func (d *Dir) CheckSigner(account string, size, revocations int) error {
-	if key, err := AgentKey(d, d.SignerKey()); key == nil {
+	if key, err := AgentKey(d, d.SignerKey()); key == nil { // the key is not in an agent, or cannot be read
 		return err
 	}
 	a, err := AgentOf(d)

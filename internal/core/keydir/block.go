@@ -56,8 +56,8 @@ func lastIssued(tokens ...string) (issued int64) {
 
 // Passage lists the exports and imports through which cotalctl reaches the streams of an account whose connections are blocked.
 type Passage struct {
-	Services []string
-	Out, In  string // subjects of the stream export and the stream import
+	Services []string // subjects of the service exports
+	Out, In  string   // subjects of the stream export and the stream import
 
 	Disk, Memory int64 // bytes of storage for the streams that the restore account sends through In
 }
@@ -78,8 +78,8 @@ func (p Passage) makeRoom(l *jwt.JetStreamLimits) {
 }
 
 // Shut returns an account JWT that blocks all connections and is newer than serverJWTs. The account's users stay valid, so their clients keep
-// retrying. The exports and imports in p replace all others, and need an activation token. p.In is imported from restoreAccount, unless that key is
-// nil.
+// retrying. The exports and imports in p replace all others, and need an activation token. If restoreAccount is not nil, the account also imports
+// p.In from it, and its JetStream limits are raised for the restore.
 func (d *Dir) Shut(token string, serverJWTs []string, p Passage, restoreAccount nkeys.KeyPair, now time.Time) (string, error) {
 	c, err := jwt.DecodeAccountClaims(token)
 	if err != nil {
@@ -150,7 +150,8 @@ func (d *Dir) Visitor(a *Account, p Passage, prefix string, now, until time.Time
 	return key, token, nil
 }
 
-// Reopen returns the JWT that allows connections again. If a server's JWT, such as the blocking JWT, is not older, it signs the account anew.
+// Reopen returns the JWT that allows connections again. If a server's JWT, such as the blocking JWT, is not older, it signs the account
+// anew and stores it.
 func (d *Dir) Reopen(a *Account, serverJWTs []string, now time.Time) (string, error) {
 	last := int64(0)
 	for _, token := range serverJWTs {

@@ -59,7 +59,7 @@ func (d *Dir) AcquireBroker(ctx context.Context, wait time.Duration) (*BrokerLoc
 
 // tryBroker is one attempt of AcquireBroker.
 func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
-	if err := regular(d.join(brokerLock)); err != nil {
+	if err := checkRegular(d.join(brokerLock)); err != nil {
 		return nil, nil, fmt.Errorf("broker lock: %w", err)
 	}
 	unlock, err := files.TryLock(d.join(brokerLock))

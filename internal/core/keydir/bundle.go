@@ -64,7 +64,7 @@ func (d *Dir) Bundle(space string) (*Bundle, error) {
 	return b, nil
 }
 
-// bundle reads the accounts and the records.
+// bundle reads a space's accounts and records, but not its seeds or space.yaml.
 func (d *Dir) bundle(space string) (*Bundle, error) {
 	b := &Bundle{Accounts: map[string]string{}, Seeds: map[string][]byte{}}
 	ids, err := d.AccountIDs(space)
@@ -163,8 +163,8 @@ func (b *Bundle) Check(space string) error {
 		errs = append(errs, errors.New("the space's own account is missing"))
 	}
 	for public, seed := range b.Seeds {
-		got := ""
-		if _, err := signer.Referenced(seed, public); err == nil {
+		got := ""                                                  // the public key that the seed really belongs to
+		if _, err := signer.Referenced(seed, public); err == nil { // not a seed, but a reference to this key in an ssh-agent
 			got = public
 		} else if key, err := nkeys.FromSeed([]byte(strings.TrimSpace(string(seed)))); err == nil {
 			got, _ = key.PublicKey()
@@ -189,8 +189,8 @@ func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
 	return UnpackJoined(d, space, b, &Restoring{Keep: keep}, time.Time{})
 }
 
-// UnpackJoined writes a bundle's keys, files and accounts, but not space.yaml. The directory's operator signs the accounts, which get the
-// revocations of both versions. [KindOf] has the rules for the files.
+// UnpackJoined writes a bundle's keys, files and accounts, but not space.yaml. If the directory has the space too, the two versions are joined:
+// the accounts get the revocations of both, and [KindOf] has the rules for the files. The directory's operator signs the accounts.
 func UnpackJoined(d *Dir, space string, b *Bundle, progress *Restoring, now time.Time) error {
 	directoryWins := progress.Keep // over the bundle, where both have a version
 	if err := d.joinSeeds(space, b, directoryWins); err != nil {
@@ -272,7 +272,7 @@ func (d *Dir) joinFolder(space string, b *Bundle, directoryWins bool, now time.T
 	for _, name := range sorted.Keys(own) {
 		if text, stays := joined[name]; !stays && name != spaceFile {
 			gone = append(gone, filepath.Join(folder, filepath.FromSlash(name)))
-		} else if bytes.Equal(text, own[name]) {
+		} else if bytes.Equal(text, own[name]) { // unchanged, so it need not be written
 			delete(joined, name)
 		}
 	}
@@ -287,7 +287,7 @@ func (d *Dir) joinFolder(space string, b *Bundle, directoryWins bool, now time.T
 // its removals of signing keys.
 func (d *Dir) unpackAccount(space, id, bundled string, directoryWins bool, listedUsers *Roster) error {
 	stored, err := d.Account(space, id)
-	if errors.Is(err, ErrNotFound) {
+	if errors.Is(err, ErrNotFound) { // only the bundle has the account, so its JWT stands for both versions
 		return d.writeJoinedAccount(space, id, nil, bundled, bundled, nil)
 	} else if err != nil {
 		return err

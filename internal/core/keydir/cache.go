@@ -11,9 +11,9 @@ import (
 // outdated. Directories that it opens share their claims, so callers must not change the claims. The zero value is an empty cache.
 type Cache struct {
 	mu       sync.Mutex
-	last     *Dir                          // never handed out
+	last     *Dir                          // the operator and system account of the last directory whose key files were checked; never handed out
 	accounts map[string]*jwt.AccountClaims // by token
-	swept    map[string]time.Time          // by space
+	swept    map[string]time.Time          // when expired records were last removed, by space
 }
 
 // mostCached bounds the accounts in a cache. Each revocation makes a new token.
@@ -87,7 +87,7 @@ func (c *Cache) account(token string) (*jwt.AccountClaims, error) {
 // sweepEvery is how often a process removes expired records. Removing them lists all records, which is too slow to do for each credential.
 const sweepEvery = time.Minute
 
-// sweepDue reports whether the expired records of a space are to be removed now. c may be nil.
+// sweepDue reports whether the expired records of a space are to be removed now, and if so, notes the time. c may be nil.
 func (c *Cache) sweepDue(space string, now time.Time) bool {
 	if c == nil {
 		return true

@@ -21,8 +21,8 @@ const (
 // Callout records the public signing keys of an auth callout service. Only the service has their seeds.
 type Callout struct {
 	Schema     string            `json:"schema"`
-	Answer     string            `json:"answer"`  // the key in the callout's account
-	Signers    map[string]string `json:"signers"` // keyed by the account's name in the contract
+	Answer     string            `json:"answer"`  // signs the service's answers; a key of the callout's own account
+	Signers    map[string]string `json:"signers"` // sign the admitted users; by the account's name in the contract
 	Retired    []string          `json:"retired"` // never trusted again
 	Sentinel   string            `json:"default_sentinel,omitempty"`
 	Unfinished bool              `json:"unfinished"` // the accounts may not name these keys yet

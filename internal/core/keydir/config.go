@@ -79,14 +79,14 @@ func (o ServerOptions) check() error {
 // settings are what every form of a server's configuration contains.
 type settings struct {
 	ServerOptions
-	operator, system, sentinel string // JWTs
+	operator, system, sentinel string // JWTs; sentinel is the default_sentinel of an auth callout, or ""
 	accounts                   []preload
 }
 
 func (d *Dir) settings(o ServerOptions) (s settings, err error) {
 	if o.MaxPayload == 0 { // use the limits that provisioning wrote into server.conf
-		asked := d.ConfigOptions()
-		o.MaxPayload, o.SyncAlways = asked.MaxPayload, o.SyncAlways || asked.SyncAlways
+		stored := d.ConfigOptions()
+		o.MaxPayload, o.SyncAlways = stored.MaxPayload, o.SyncAlways || stored.SyncAlways
 	}
 	s.ServerOptions = o.withDefaults(d.SignerKey())
 	operator, operatorErr := d.readFile(operatorFile)

@@ -84,7 +84,7 @@ const (
 // keys, and a nats-server started with it would use the old stores.
 func (d *Dir) CopiedFrom() string {
 	path := d.join(ServerFile)
-	if regular(path) != nil {
+	if checkRegular(path) != nil {
 		return ""
 	}
 	f, err := os.Open(path)

@@ -78,7 +78,7 @@ func StoreContract(d *Dir, space, version string, texts map[string][]byte, now t
 	if err := d.writeTree(filepath.Join(all, folder(version)), texts); err != nil {
 		return err
 	}
-	if err := d.writeJSON(contractsRel(space), next); err != nil || was.Current == "" {
+	if err := d.writeJSON(contractsRel(space), next); err != nil || was.Current == "" { // a first version leaves nothing to delete
 		return err
 	}
 	issued, err := d.Issued(space, now)

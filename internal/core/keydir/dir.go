@@ -69,8 +69,8 @@ type Dir struct {
 // loadedJWTs are the texts of operator.jwt and system.jwt, as load last read them.
 type loadedJWTs struct{ operator, system string }
 
-// Open opens a directory and checks that it is complete, signed by its operator, and private to this user, every seed included. It returns
-// ErrNotMade if there is no space directory at path.
+// Open opens a directory and checks that it is complete, signed by its operator, and private to this user, every seed included. It adds a
+// missing .gitignore. It returns ErrNotMade if there is no space directory at path.
 func Open(path string) (*Dir, error) {
 	d, err := OpenRecords(path)
 	if err != nil {

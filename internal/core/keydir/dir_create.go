@@ -88,7 +88,7 @@ func (d *Dir) checkOurs() error {
 		switch name := e.Name(); {
 		case name == operatorFile || name == makingFile: // a space directory, complete or not
 			return nil
-		case !IsLock(name) && name != files.TmpPrefix+makingFile+files.TmpSuffix:
+		case !IsLock(name) && name != files.TmpPrefix+makingFile+files.TmpSuffix: // neither a lock nor a half-written marker
 			foreign = name
 		}
 	}

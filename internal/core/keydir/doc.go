@@ -45,6 +45,18 @@
 // Every file is replaced atomically (file.go). A change of several files begins with a marker (….making) and ends with one commit
 // point, so the next run can redo a killed run. Other programs may push an account too, so each new JWT is a three-way merge (merge.go).
 //
+// Terms (docs/concepts.md has more):
+//
+//	contract, policy  the files that say which profile (kind of client) may do what; a policy is the short form
+//	space             one deployment of a contract or policy, with its own accounts, keys and streams
+//	listed user       a user whom a policy names; the command apply issues, renews and revokes its credential
+//	plane             the authority plane: a service that issues and revokes the credentials of a space, and lists them in its ledger
+//	shared state      a space directory that is stored encrypted in git, S3 or Kubernetes; a run unpacks it, and its lease keeps other runs out
+//	copy              another directory with the same keys, such as a restored backup; it supersedes this one when it pushes a new revision
+//	revision          a tag in an account's JWT that counts its changes, except revocations (revision.go)
+//	other writer      a program such as nsc that also pushes an account
+//	"*"               the revocation of all credentials of an account that were issued up to its date
+//
 // Some released names cannot change, and differ from the words of the manual:
 //
 //	Guest           the directory is under an external operator, which cotalctl does not manage

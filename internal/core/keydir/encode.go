@@ -37,7 +37,7 @@ func encode(claims any, data *jwt.ClaimsData, key nkeys.KeyPair, now time.Time) 
 	return seal(text, key)
 }
 
-// unsigned is the text of a JWT up to its signature.
+// unsigned sets the issuer, time and id in data, and returns the text of the JWT up to its signature.
 func unsigned(claims any, data *jwt.ClaimsData, issuer string, now time.Time) (string, error) {
 	data.Issuer, data.IssuedAt, data.ID = issuer, now.Unix(), ""
 	withoutID, err := json.Marshal(data) // the id is the hash of the other standard claims
@@ -46,11 +46,11 @@ func unsigned(claims any, data *jwt.ClaimsData, issuer string, now time.Time) (s
 	}
 	sum := sha512.Sum512_256(withoutID)
 	data.ID = base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum[:])
-	header, err := part(jwt.Header{Type: jwt.TokenTypeJwt, Algorithm: jwt.AlgorithmNkey})
+	header, err := encodePart(jwt.Header{Type: jwt.TokenTypeJwt, Algorithm: jwt.AlgorithmNkey})
 	if err != nil {
 		return "", err
 	}
-	body, err := part(claims)
+	body, err := encodePart(claims)
 	return header + "." + body, err
 }
 
@@ -75,7 +75,7 @@ func ClaimsJSON(v any) ([]byte, error) {
 	return text, err
 }
 
-func part(v any) (string, error) {
+func encodePart(v any) (string, error) {
 	text, err := ClaimsJSON(v)
 	if err != nil {
 		return "", fmt.Errorf("claims: %w", err)
@@ -92,6 +92,7 @@ func later(now time.Time, last int64) time.Time {
 	return time.Unix(last+1, 0)
 }
 
+// sign signs claims, and writes the JWT to the file rel.
 func (d *Dir) sign(rel string, c jwt.Claims, key nkeys.KeyPair, now time.Time) error {
 	write, err := d.signed(rel, c, key, now)
 	if err != nil {

@@ -87,7 +87,8 @@ func (d *Dir) makeExternal(o Options) error {
 	return err
 }
 
-// Rejoin replaces the directory's signing key in an external operator's system account, and the credentials that the old key signed.
+// Rejoin switches the directory to the keys and JWTs in h, which has a new signing key in the external operator's system account. It then
+// renews the system credentials that are due, and deletes the seed of the old signing key.
 func Rejoin(d *Dir, h ExternalOperator, now time.Time, rand io.Reader) error {
 	old := d.GuestKey()
 	if err := d.writeExternal(h); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// signedByOperator reports whether a key of the operator has signed an account.
+// signedByOperator reports whether a key of the operator has signed an account, or [ReplaceSigner] has recorded the JWT as still accepted.
 func (d *Dir) signedByOperator(token string, c *jwt.AccountClaims) bool {
 	return d.operator.DidSign(c) || slices.Contains(d.external.OtherKeys, c.Issuer) || slices.Contains(d.external.Retired, digest(token))
 }
@@ -55,7 +55,7 @@ func ReplaceSigner(d *Dir, operator string, key nkeys.KeyPair, serverJWTs []stri
 	}
 	d.external.Retired = sorted.Set(retired)
 	afterServers := time.Unix(max(now.Unix(), lastIssued(serverJWTs...)+1), 0)
-	writes, err := d.signAll(key, afterServers, nil)
+	writes, err := d.signAll(key, afterServers, nil) // nil: no revocations are taken from the servers' JWTs
 	if err != nil {
 		return err
 	}

@@ -77,6 +77,7 @@ func (d *Dir) sweep() error {
 	return errors.Join(errs...)
 }
 
+// isTemp reports whether a file is the temporary file of a write, other than that of broker.json.
 func isTemp(name string) bool {
 	return strings.HasPrefix(name, files.TmpPrefix) && strings.HasSuffix(name, files.TmpSuffix) && name != files.TmpPrefix+brokerFile+files.TmpSuffix
 }
@@ -98,7 +99,7 @@ const maxFile = 16 << 20
 
 // readRegular reads a regular file of at most maxFile bytes. A pipe would block, and a device might never end.
 func readRegular(path string) ([]byte, error) {
-	if err := regular(path); err != nil {
+	if err := checkRegular(path); err != nil {
 		return nil, err
 	}
 	f, err := os.Open(path)
@@ -116,8 +117,8 @@ func readRegular(path string) ([]byte, error) {
 	return data, nil
 }
 
-// regular fails if path exists and is not a regular file.
-func regular(path string) error {
+// checkRegular fails if path exists and is not a regular file.
+func checkRegular(path string) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return fmt.Errorf("%s is not a regular file (mode %s)", path, info.Mode().Type())
 	}
@@ -187,8 +188,8 @@ func (d *Dir) remove(rels ...string) error {
 	return nil
 }
 
-// removeLocked removes a leftover file if the directory is locked. Otherwise the next edit removes it.
-func (d *Dir) removeLocked(rel string) error {
+// removeIfLocked removes a leftover file if the directory is locked. Otherwise the next edit removes it.
+func (d *Dir) removeIfLocked(rel string) error {
 	if !d.writable() {
 		return nil
 	}

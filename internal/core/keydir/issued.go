@@ -33,7 +33,7 @@ type Issued struct {
 	Tags     []string `json:"tags"`
 	IssuedAt int64    `json:"issued_at"`         // Unix seconds
 	Expires  int64    `json:"expires"`           // Unix seconds
-	Fetched  bool     `json:"fetched,omitempty"` // if it is refused, its user gets a new credential: with a secret, or by minting
+	Fetched  bool     `json:"fetched,omitempty"` // its user gets a new credential by itself, such as from the plane, if a server refuses this one
 
 	// Contract is the stored version or built-in name of the contract whose permissions the credential carries, if any.
 	Contract string         `json:"contract,omitempty"`
@@ -99,7 +99,7 @@ func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 func RewriteIssued(d *Dir, space string, edit func(Issued) Issued) error {
 	names, err := d.list(issuedRel(space))
 	for _, name := range names {
-		if _, isRecord := issuedName(name); !isRecord {
+		if _, isRecord := issuedExpiry(name); !isRecord {
 			continue
 		}
 		var i Issued
@@ -131,7 +131,7 @@ func (d *Dir) dropIssued(space string, drop func(user string, expires int64) boo
 		return err
 	}
 	for _, n := range names {
-		if expires, ok := issuedName(n); ok && drop(issuedUser(n), expires) {
+		if expires, ok := issuedExpiry(n); ok && drop(issuedUser(n), expires) {
 			if err := files.Remove(d.join(filepath.Join(issuedRel(space), n))); err != nil {
 				return fmt.Errorf("record: %w", err)
 			}
@@ -140,8 +140,8 @@ func (d *Dir) dropIssued(space string, drop func(user string, expires int64) boo
 	return nil
 }
 
-// issuedName parses the expiry from a record's file name.
-func issuedName(file string) (expires int64, ok bool) {
+// issuedExpiry parses the expiry from a record's file name.
+func issuedExpiry(file string) (expires int64, ok bool) {
 	at, _, ok := strings.Cut(strings.TrimSuffix(file, issuedSuffix), "-")
 	if !ok || !strings.HasSuffix(file, issuedSuffix) || strings.HasPrefix(file, files.TmpPrefix) {
 		return 0, false
@@ -175,7 +175,7 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 	out := append([]Issued{}, slices.DeleteFunc(listedUsers.Records(), func(i Issued) bool { return i.Expires < now.Unix() })...)
 	var damage error
 	for _, n := range names {
-		expires, ok := issuedName(n)
+		expires, ok := issuedExpiry(n)
 		if !ok || expires < now.Unix() {
 			continue
 		}
@@ -186,10 +186,10 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 			err = fmt.Errorf("%s: the record of user %s does not match the name of the file", d.join(rel), i.User)
 		}
 		switch {
-		case err != nil && damage == nil:
+		case err != nil && damage == nil: // report only the first unreadable record
 			damage = exit.Failed(fmt.Errorf("%w: %w", ErrUnreadRecord, err),
 				"repair the file, or copy it from a backup; or run cotalctl revoke "+show.Arg(issuedUser(n))+", and then delete the file")
-		case err == nil && there: // otherwise the record expired and was just deleted
+		case err == nil && there: // a record that is not there has expired, and was just deleted
 			out = append(out, i)
 		}
 	}

@@ -18,7 +18,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 )
 
-// If the directory already has the space, a restore has two versions of each file. The side whose accounts and policy apply is the winner.
+// If the directory already has the space, a restore has two versions of each file: the directory's and the backup's. To join them is to make one
+// file of the two. The side whose accounts and policy apply is the winner.
 
 // The rules of a [Kind]: what a restore does with the two versions of a file.
 const (
@@ -39,20 +40,20 @@ var kinds = []Kind{
 	{"*.lock", Stays, nil},
 	{LogFile, Stays, nil},
 	{restoringFile, Stays, nil},
-	{"log-open.json", Stays, nil},
+	{"log-open.json", Stays, nil}, // marks the last apply in the log as unconfirmed
 
 	{spaceFile, Follows, nil},
 	{"policy.yaml", Follows, nil},
-	{"previous.yaml", Follows, nil},
-	{"returning.yaml", Follows, nil},
-	{"consumers.json", Follows, nil},
+	{"previous.yaml", Follows, nil},  // the policy that was applied before policy.yaml
+	{"returning.yaml", Follows, nil}, // the policy that an unfinished apply --previous returns to
+	{"consumers.json", Follows, nil}, // consumers that may be left from earlier policies
 	{contractsFile, Follows, nil},
-	{"contract", Follows, nil},
+	{"contract", Follows, nil}, // the contract that a backup has brought along
 	{CalloutFile, Follows, nil},
 	{"account*.jwt" + rotatingSuffix, Follows, nil},
 	{"account*.making", Follows, nil},
 
-	{"secrets.json", Either, nil},
+	{"secrets.json", Either, nil}, // the record of credentials that were delivered as Kubernetes Secrets
 	{contractsFolder, Either, nil},
 	{WaitingFolder, Either, nil},
 	{"creds", Either, nil},
@@ -86,9 +87,9 @@ func joinFiles(winner, other map[string][]byte, now time.Time) (map[string][]byt
 	for _, name := range sorted.Keys(other) {
 		kind := KindOf(name)
 		switch text, inBoth := winner[name]; {
-		case !inBoth && kind.Rule != Follows:
+		case !inBoth && kind.Rule != Follows: // only the other side has the file
 			out[name] = other[name]
-		case inBoth && kind.join != nil && !bytes.Equal(text, other[name]):
+		case inBoth && kind.join != nil && !bytes.Equal(text, other[name]): // two different versions, which can be combined
 			var err error
 			if out[name], err = kind.join(text, other[name], now); err != nil {
 				return nil, exit.Failed(fmt.Errorf("%s of the directory cannot be joined with that of the backup: %w", name, err),
@@ -105,6 +106,7 @@ func (b *Bundle) CheckJoin(other *Bundle, now time.Time) error {
 	return err
 }
 
+// joinJSON turns a function that adds one decoded record to another into a function that joins two JSON files.
 func joinJSON[T any](join func(winner *T, other T, now time.Time) error) func(winner, other []byte, now time.Time) ([]byte, error) {
 	return func(winner, other []byte, now time.Time) ([]byte, error) {
 		var a, b T
@@ -127,6 +129,7 @@ func joinSeen(winner *mergeRecord, other mergeRecord, _ time.Time) error {
 	return nil
 }
 
+// joinTimes keeps the later time of each user.
 func joinTimes(winner *map[string]int64, other map[string]int64, _ time.Time) error {
 	all := map[string]int64{}
 	maps.Copy(all, *winner)
@@ -137,16 +140,16 @@ func joinTimes(winner *map[string]int64, other map[string]int64, _ time.Time) er
 	return nil
 }
 
-// joinUnrecordedPeriods widens the winner's period to cover both, by taking the earlier start and the later of each other time; see [Gap].
-// The other side's start is taken only if its credentials may still be valid (Open). It then also replaces the start of a period that is not open.
+// joinUnrecordedPeriods widens the winner's period to cover both; see [Gap]. The start of a period counts only while the period is open, which
+// means that credentials from it may still be valid.
 func joinUnrecordedPeriods(winner *Gap, other Gap, now time.Time) error {
-	startsFirst := other.From < winner.From || !winner.Open(now)
-	if other.Open(now) && startsFirst {
+	replacesStart := other.From < winner.From || !winner.Open(now)
+	if other.Open(now) && replacesStart {
 		winner.From = other.From
 	}
 	winner.To = max(winner.To, other.To)
-	winner.Until = max(winner.Until, other.Until)
-	winner.Ended = max(winner.Ended, other.Ended)
+	winner.Until = max(winner.Until, other.Until) // when the period's last credential expires
+	winner.Ended = max(winner.Ended, other.Ended) // not the period's end, but when all secrets were last revoked
 	return nil
 }
 
@@ -213,13 +216,13 @@ func joinListedUsers(winner *Roster, other Roster, now time.Time) error {
 		theirs := other.Users[name]
 		newest := theirs.Newest()
 		switch own := cmp.Or(winner.Users[name], byKey[newest.User]); {
-		case own == nil && theirs.Revoked: // keep Revoked after a removal, so the user stays revoked if it is listed again
+		case own == nil && theirs.Revoked: // only the other side has the user, as revoked; keep that, in case it is listed again
 			winner.Users[name] = theirs
-		case revokedByWinner(newest): // revoke the other side's credentials too
+		case revokedByWinner(newest): // the winner has revoked the user, so revoke the other side's credentials too
 			winner.Ended = append(winner.Ended, slice.Filter(theirs.Issued, isUnrecorded)...)
 		case own == nil && isUnrecorded(newest): // only the other side knows the user
 			winner.Users[name] = theirs
-		case own == nil: // the credential has expired, or the winner has its record already
+		case own == nil: // nothing to add: the credential has expired, or the winner has its record already
 		case winner.Users[name] != nil && revokedByOther(own.Newest()): // the other side has replaced the winner's credential
 			winner.End(name)
 			winner.Users[name] = theirs

@@ -17,7 +17,7 @@ import (
 // originFile is an empty file in a space. A backup stores the file's [files.Stamp], to tell the original directory from a copy.
 const originFile = "origin.lock"
 
-// Stamp records in a bundle which directory the bundle comes from.
+// Stamp records in a bundle which directory the bundle comes from. It creates the space's origin.lock if that is missing.
 func Stamp(d *Dir, space string, b *Bundle) error {
 	path := d.join(filepath.Join("spaces", space, originFile))
 	if files.Stamp(path) == "" {

@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/files"
 )
 
-// Lock takes the lock that a command holds from planning until it exits, and waits for it until ctx ends. Only one Lock of one Dir is held at a
-// time. The returned function releases the lock and may be called more than once.
+// Lock takes the lock that a command holds from planning until it exits, and waits for it until ctx ends. It also removes the temporary files of
+// a killed run. Only one Lock of one Dir is held at a time. The returned function releases the lock and may be called more than once.
 func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
 	release, err := d.Pause(ctx)
 	if err != nil {
@@ -36,7 +36,7 @@ func (d *Dir) sweepIfIdle() error {
 	if !made { // no revocation can have opened the directory
 		return d.sweep()
 	}
-	if err := regular(d.join(accountsLock)); err != nil {
+	if err := checkRegular(d.join(accountsLock)); err != nil {
 		return err
 	}
 	release, err := files.TryLock(d.join(accountsLock))
@@ -110,7 +110,7 @@ func (d *Dir) awaitLock(ctx context.Context, name string, maxHold time.Duration,
 }
 
 func (d *Dir) acquire(ctx context.Context, name string) (release func(), err error) {
-	if err := regular(d.join(name)); err != nil { // opening a named pipe would block regardless of ctx
+	if err := checkRegular(d.join(name)); err != nil { // opening a named pipe would block regardless of ctx
 		return nil, fmt.Errorf("lock: %w", err)
 	}
 	release, err = files.Lock(ctx, d.join(name))

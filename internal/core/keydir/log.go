@@ -19,7 +19,7 @@ const LogSchema = "cotalctl/log/v1"
 
 // Events of a space's log. Package changelog has the others.
 const (
-	LogSkipDoctor   = "skip-doctor"   // the command ran without the doctor
+	LogSkipDoctor   = "skip-doctor"   // the command ran without the doctor, which checks the running servers
 	LogDoctorPassed = "doctor-passed" // the servers met every minimum requirement
 	LogUnledgered   = "unledgered"    // a credential was issued, but the space's plane has not entered it in its ledger of credentials
 	LogRepair       = "repair"        // a credential for repairs was issued
@@ -111,9 +111,9 @@ func AppendLines(folder string, lines []byte) error {
 // appendSynced appends and syncs line. If the file ends in a partial line, it adds a newline first.
 func appendSynced(path string, line []byte) error {
 	info, err := os.Lstat(path)
-	made := errors.Is(err, fs.ErrNotExist)
+	isNew := errors.Is(err, fs.ErrNotExist)
 	switch {
-	case made:
+	case isNew: // OpenFile creates it
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular(): // a pipe would block, and a symlink could point anywhere
@@ -134,7 +134,7 @@ func appendSynced(path string, line []byte) error {
 		err = f.Sync()
 	}
 	err = errors.Join(err, f.Close())
-	if err == nil && made { // the file is new, and its folder may be new too
+	if err == nil && isNew { // its folder may be new too
 		err = errors.Join(files.SyncDir(filepath.Dir(path)), files.SyncDir(filepath.Dir(filepath.Dir(path))))
 	}
 	return err

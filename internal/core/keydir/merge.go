@@ -76,7 +76,7 @@ func (m threeWay) decide(p position) (v any, others bool) {
 		return onServers, true
 	case own, slices.Contains(m.removed, p.String()): // another writer may have brought a removed entry back from an older copy
 		return m.value(m.next, p), false
-	case isOnServers:
+	case isOnServers: // not the directory's entry; it counts as another writer's unless it has the default value
 		return onServers, !reflect.DeepEqual(onServers, m.defaults[p])
 	}
 	return nil, len(flat(p, m.defaults[p])) > 0 // another writer set a limit to 0, which JSON omits
@@ -185,7 +185,7 @@ func (e entries) overlay(base entries, claims ...string) entries {
 // alwaysSet reports whether the directory sets an entry in every account, even if to its default.
 func alwaysSet(p position) bool {
 	switch p.claim {
-	case "":
+	case "": // a top-level field of the JWT
 		return p.name == "name"
 	case limits:
 		return slices.Contains(ownLimits, p.name)

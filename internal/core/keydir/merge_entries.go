@@ -35,9 +35,9 @@ type position struct {
 func (p position) String() string {
 	text := p.claim
 	switch {
-	case p.claim == "":
+	case p.claim == "": // a top-level field
 		text = p.name
-	case p.name == "":
+	case p.name == "": // a claim that is one value, so its name is enough
 	case p.claim == exports || p.claim == imports: // the name ends in a subject, which has dots
 		text += "[" + p.name + "]"
 	default:
@@ -86,7 +86,7 @@ func (d Document) entries() entries {
 	}
 	for name, v := range d {
 		switch name {
-		case accountClaims, "iat", "jti", "iss": // every signing changes the last three
+		case accountClaims, "iat", "jti", "iss": // skipped: the first was added above, and every signing sets the others anew
 		default:
 			out[position{name: name}] = v
 		}
@@ -103,7 +103,7 @@ func (e entries) addClaim(claim string, v any) {
 		return
 	}
 	list, _ := v.([]any)
-	if len(list) == 0 || entryName(claim, list[0]) == "" {
+	if len(list) == 0 || entryName(claim, list[0]) == "" { // the claim is merged as one value
 		e[position{claim: claim}] = v
 		return
 	}

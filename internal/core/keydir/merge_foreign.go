@@ -65,11 +65,11 @@ func (a *Account) withUnmerged(was entries, unmerged []*Account, defaults entrie
 			weakensRevocation := p.claim == revocations && seconds(v) < seconds(out[p])
 			switch {
 			case reflect.DeepEqual(was[p], v): // this JWT has not changed the entry
-			case outdated && !a.mayAdd(p, was, theirs, defaults, n.Claims.IssuedAt): // ignored
-			case weakensRevocation && !isFutureRevokeAll(p, out[p], now): // ignored
-			case there:
+			case outdated && !a.mayAdd(p, was, theirs, defaults, n.Claims.IssuedAt): // ignore a change that an outdated JWT may not make
+			case weakensRevocation && !isFutureRevokeAll(p, out[p], now): // ignore the removal or backdating of a revocation
+			case there: // this JWT has added or changed the entry
 				out[p] = v
-			default:
+			default: // this JWT has removed the entry
 				delete(out, p)
 			}
 		}

@@ -23,6 +23,7 @@ const (
 	ticksSecond = 100 // USER_HZ, the unit of /proc/PID/stat
 )
 
+// lookUp returns what the operating system shows of a process.
 func lookUp(pid int) process {
 	p := process{alive: alive(pid)}
 	if !p.alive {

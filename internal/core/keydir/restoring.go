@@ -15,8 +15,8 @@ const (
 	RestoreOpening        // clients may have been let in
 )
 
-// Restoring records the progress of a restore. It is written before SpaceInfo.Away is set to the reason why the space is not served.
-// It is valid only while Away equals Mark.
+// Restoring records the progress of a restore. A restore first writes this record, and then marks the space as not served by setting
+// SpaceInfo.Away to Mark. So the record describes an unfinished restore only while Away equals Mark.
 type Restoring struct {
 	Backup string   `json:"backup"`
 	Mark   string   `json:"mark"` // the text that this restore puts into SpaceInfo.Away

@@ -26,7 +26,7 @@ func revokedRel(space string) string { return filepath.Join("spaces", space, rev
 // expires, or if the user was revoked earlier without an entry.
 func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now time.Time) error {
 	users = slices.DeleteFunc(slices.Clone(users), func(u string) bool { return !nkeys.IsValidPublicUserKey(u) })
-	if len(users) == 0 { // "*" covers unknown users, so it never expires
+	if len(users) == 0 { // "*" gets no entry: it also covers unknown users, so it is needed forever
 		return nil
 	}
 	records, err := d.Issued(space, now)

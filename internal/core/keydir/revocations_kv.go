@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
-// KVRevocation is a KV revocation: a revocation that is stored in a stream, where a restore would undo it. It is a line of a space's lockouts.jsonl.
+// KVRevocation records a revocation that is stored in a bucket or stream, where a restore would undo it. It is a line of a space's lockouts.jsonl.
 type KVRevocation struct {
 	At   time.Time `json:"at"`
 	Kind string    `json:"kind"`

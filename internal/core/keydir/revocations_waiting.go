@@ -15,10 +15,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 )
 
-// WaitingFolder is the folder of a space for deferred revocation sets. A command defers its set if it cannot get the lock or the lease.
+// WaitingFolder is the folder of a space for deferred revocation sets. A command defers its set if it cannot get the accounts lock, or
+// the lease of a shared state.
 const WaitingFolder = "denials"
 
-// RevocationSet is a revocation set: users to revoke and signing keys to remove. Sets can be applied in any order, and more than once.
+// RevocationSet lists users to revoke and signing keys to remove. Sets can be applied in any order, and more than once.
 type RevocationSet struct {
 	Users   map[string]jwt.RevocationList `json:"users,omitempty"`   // by the account's public key
 	Signers map[string][]string           `json:"signers,omitempty"` // signing keys to remove, by the account's public key
@@ -50,7 +51,7 @@ func HasWaiting(d *Dir, space string) bool {
 
 func isRevocationSet(name string) bool { return strings.HasSuffix(name, ".json") && !source.Junk(name) }
 
-// TakeWaiting calls apply with each deferred revocation set of a space, and then removes the set's file.
+// TakeWaiting calls apply with each deferred revocation set of a space. It then writes the set's log line, and removes the set's file.
 func TakeWaiting(d *Dir, space string, apply func(RevocationSet) error) error {
 	names, err := d.list(revocationSetsRel(space))
 	for _, name := range slice.Filter(names, isRevocationSet) {

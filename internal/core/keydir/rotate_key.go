@@ -55,9 +55,9 @@ func (d *Dir) BeginRotation(s AccountSpec) (*Rotation, error) {
 		switch {
 		case err != nil:
 			return nil, err
-		case kept:
+		case kept: // resume the rotation
 			return r, nil
-		case a.Claims.SigningKeys.Contains(r.New):
+		case a.Claims.SigningKeys.Contains(r.New): // the account lists the new key, but its seed is gone
 			return nil, lostSeed(a, r.New)
 		}
 		// A run was killed after it recorded the rotation and before it stored the seed. Nothing refers to that key.

@@ -163,7 +163,7 @@ func PlanOperator(d *Dir, accounts []*Account) (*signer.Key, error) {
 		return nil, err
 	}
 	next, _ := pending.(*signer.Key)
-	if pending != nil {
+	if pending != nil { // continue with the key of a killed run
 		pending.Wipe()
 	} else if next, err = a.Reserve(ForOperator, OperatorPurpose); err != nil {
 		return nil, err
@@ -186,7 +186,7 @@ func (d *Dir) RootOffline() bool { return d.rootOffline }
 func (d *Dir) OneOperatorKey() bool { return len(d.operator.SigningKeys) == 0 }
 
 // SetRoot makes root the operator's key without storing its seed. The key that has signed the accounts so far becomes a signing key, so that servers
-// accept the accounts under both the old and the new operator.
+// accept the accounts under both the old and the new operator. The seeds of all other operator keys are deleted.
 func (d *Dir) SetRoot(root nkeys.KeyPair, now time.Time) (err error) {
 	c := *d.operator
 	if c.Subject, err = root.PublicKey(); err != nil {
@@ -242,7 +242,8 @@ func KeepRevocations(c *jwt.AccountClaims, byAccount map[string]jwt.RevocationLi
 	return added
 }
 
-// signAll signs the system account and the accounts of every space with a key of the operator, and returns the functions that write them.
+// signAll signs the system account and the accounts of every space with a key of the operator, and returns the functions that write them. It
+// first adds the revocations in serverJWTs to their claims, which also changes d.system.
 func (d *Dir) signAll(key nkeys.KeyPair, now time.Time, serverJWTs []string) (writes []func() error, err error) {
 	accounts, err := d.Accounts()
 	if err != nil {

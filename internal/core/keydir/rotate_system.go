@@ -167,7 +167,7 @@ func (d *Dir) EndSystem() error {
 	return d.removeFile(systemRotationRel())
 }
 
-// signSystem gives the system account exactly these signing keys, so a rotation also removes its scoped keys.
+// signSystem stores the system account with exactly these signing keys, so a rotation also removes its scoped keys. It keeps the revocations.
 func (d *Dir) signSystem(now time.Time, signers []string) error {
 	c := newSystem(d.system.Subject, signers...)
 	c.Revocations = d.system.Revocations

@@ -24,10 +24,10 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 	}
 	listen, configuredName := d.address()
 	defaultName := ServerOptions{}.withDefaults(d.SignerKey()).ServerName
-	var locked error
+	var locked error // set once a server may be running that is not identified
 	for _, c := range found {
-		byProcess := d.judge(c)
-		r, name := c.dial(ctx) // r is nil if no server answers at the file's URLs
+		byProcess := d.judge(c) // what the process table says of the file's server
+		r, name := c.dial(ctx)  // r is nil if no server answers at the file's URLs
 		hasOurName := name != "" && (name == configuredName || name == defaultName)
 		identified := byProcess == certain || byProcess == likely && hasOurName
 		// The name counts even if the process seems to have ended, because the server may run on another machine or in a container.

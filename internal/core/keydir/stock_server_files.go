@@ -137,7 +137,7 @@ func (d *Dir) judge(c processFile) verdict {
 	switch serves := d.serves(p, c.exe); {
 	case startedLater && serves == no: // another process has reused the pid
 		return ended
-	case startedLater || serves == no:
+	case startedLater || serves == no: // only one of the two signs of a reused pid
 		return doubtful
 	case serves == yes:
 		return certain
@@ -166,7 +166,7 @@ func (d *Dir) serves(p process, exe string) answer {
 		return no
 	}
 	config := configArgument(p.args[1:])
-	if config == "" {
+	if config == "" { // without -c, only the program's name can show that it is no nats-server
 		if exe != "" || strings.Contains(filepath.Base(p.args[0]), "nats") {
 			return unknown
 		}
@@ -194,10 +194,10 @@ func configArgument(args []string) string {
 		}
 		flag, value, inline := strings.Cut(strings.TrimPrefix(flag, "-"), "=")
 		switch {
-		case flag != "c" && flag != "config":
-		case inline:
+		case flag != "c" && flag != "config": // another flag
+		case inline: // -c=FILE
 			return value
-		case i+1 < len(args):
+		case i+1 < len(args): // -c FILE
 			return args[i+1]
 		}
 	}

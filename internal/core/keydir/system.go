@@ -77,8 +77,8 @@ func (d *Dir) SystemAhead(serverJWTs []string) bool {
 	})
 }
 
-// SystemWith returns the newest JWT of the directory and the servers, if it has the claims of [Dir.MergedSystem]. Otherwise it returns "", and the
-// caller must sign a new JWT.
+// SystemWith returns an existing JWT of the system account that can be used unchanged: the directory's or a server's, if it has the latest date,
+// the directory's revision and the claims of [Dir.MergedSystem]. Otherwise it returns "", and the caller must sign a new JWT.
 func (d *Dir) SystemWith(serverJWTs []string) (string, error) {
 	c, err := d.MergedSystem(serverJWTs)
 	if err != nil {

@@ -172,7 +172,7 @@ func removeExpiry(c *jwt.AccountClaims, key string) {
 	c.Tags = slices.DeleteFunc(slices.Clone(c.Tags), func(tag string) bool { return strings.HasPrefix(tag, expiryTag(key)) })
 }
 
-// dropExpiredKeys removes the signing keys whose credentials have all expired.
+// dropExpiredKeys removes the signing keys whose credentials have all expired, and sorts the expiry tags of the others.
 func dropExpiredKeys(c *jwt.AccountClaims, now time.Time) {
 	for _, key := range plainSigners(c) {
 		if until := expiryOf(c, key); until > 0 && expired(until, now) {
@@ -298,7 +298,8 @@ func systemDiff(was, next string) ([]string, error) {
 	return slices.DeleteFunc(diff, func(line string) bool { return strings.Contains(line, "cotalctl-key:") }), err
 }
 
-// CommitRenewal stores a renewal that the servers have accepted. After a kill, the files that were not replaced are still due.
+// CommitRenewal stores a renewal that the servers have accepted, discards an unfinished rotation of the system account, and updates server.conf.
+// After a kill, the files that were not replaced are still due.
 func (d *Dir) CommitRenewal(r *Renewal) error {
 	token, err := d.withSystemRevocations(r.JWT)
 	if err != nil {

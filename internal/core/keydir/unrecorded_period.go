@@ -13,7 +13,10 @@ type Gap struct {
 	From  int64 `json:"from,omitempty"`
 	To    int64 `json:"to,omitempty"`
 	Until int64 `json:"until,omitempty"` // all credentials from the period have expired by then
-	Ended int64 `json:"ended,omitempty"` // when a restore last revoked all credentials and secrets
+
+	// Ended is not the end of the period, and outlasts it. It is when a restore last revoked all credentials and secrets. A secret is what a client
+	// gives the plane to get a credential. The plane derives secrets from this time, so a new time revokes them all.
+	Ended int64 `json:"ended,omitempty"`
 }
 
 // Open reports whether a credential from the unrecorded period may still be valid.
