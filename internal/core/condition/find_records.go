@@ -15,7 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// This file finds the conditions that the directory's own files show.
+// This file finds the conditions that the directory's own files show. Each function is named after its [Condition]. It returns a [holds] with
+// the fact and the remedy if the condition holds, nil if it does not, and any other error if the evidence cannot be read.
 
 func migrating(f Facts, rec record.Record) error {
 	refusal := rec.Here()
@@ -99,7 +100,8 @@ func sourceDiffers(_ Facts, rec record.Record) error {
 }
 
 func followsBackup(f Facts, rec record.Record) error {
-	if !filepath.IsAbs(rec.Contract) || !files.Inside(filepath.Join(record.Folder(f.Dir, rec.Space), record.RestoredContract), rec.Contract) {
+	backupCopy := filepath.Join(record.Folder(f.Dir, rec.Space), record.RestoredContract)
+	if !filepath.IsAbs(rec.Contract) || !files.Inside(backupCopy, rec.Contract) {
 		return nil
 	}
 	return holds{fmt.Errorf("space %s reads its contract from the backup's copy in %s, so edits of other files do not count",

@@ -14,10 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// This file finds the conditions that concern the operator and the servers.
+// This file finds the conditions that concern the operator and the servers. Its functions return their results as those of find_records.go do.
 
 func externalOperator(f Facts, kind Kind) error {
-	if !f.Dir.Guest() {
+	if ownsOperator := !f.Dir.Guest(); ownsOperator {
 		return nil
 	}
 	cannot := "configure its servers or run a broker of its own"
@@ -43,6 +43,8 @@ func HowToReplaceSystem(d *keydir.Dir) string {
 	return "cotalctl rotate system replaces every system credential"
 }
 
+const namedServers, allServers = true, false // the values of namedOnly
+
 // addresses returns the recorded addresses of a directory's servers. With namedOnly, it leaves out those that only broker config has seen.
 func addresses(d *keydir.Dir, namedOnly bool) (all []string, err error) {
 	servers, err := d.Servers()
@@ -56,7 +58,7 @@ func addresses(d *keydir.Dir, namedOnly bool) (all []string, err error) {
 
 // HasNamedServers reports whether earlier runs have named servers with --server.
 func HasNamedServers(d *keydir.Dir) (bool, error) {
-	named, err := addresses(d, true)
+	named, err := addresses(d, namedServers)
 	return len(named) > 0, err
 }
 
@@ -69,32 +71,33 @@ func missedServers(f Facts, kind Kind, c Condition) error {
 	if f.Reaches != Nothing {
 		return nil
 	}
-	missed, err := addresses(f.Dir, true)
+	missed, err := addresses(f.Dir, namedServers)
 	anyNamed := len(missed) > 0
-	if err != nil || (c == NoServer && !anyNamed) || (c == NoConfiguredServer && anyNamed) {
+	otherApplies := (c == NoServer && !anyNamed) || (c == NoConfiguredServer && anyNamed)
+	if err != nil || otherApplies {
 		return err
 	}
 	if RuleOf(NoConfiguredServer, kind) != Ignore {
-		missed, _ = addresses(f.Dir, false) // adds the configured servers; the file has just been read
+		missed, _ = addresses(f.Dir, allServers) // adds the configured servers; the file has just been read
 	}
 	if len(missed) == 0 {
 		return nil
 	}
 	dir := show.Path(f.Dir.Path())
 	fact := fmt.Errorf("no server runs on %s, and these servers would not get the change: %s", dir, strings.Join(missed, ", "))
-	const name = "name them with --server URL[,URL…]"
+	const nameThem = "name them with --server URL[,URL…]"
 	switch kind {
 	case View:
 		return holds{fmt.Errorf("no broker is running on %s", dir), "name its servers with --server " + show.Word(strings.Join(missed, ","))}
 	case Backup, Move:
-		return holds{fmt.Errorf("no server runs on %s, and its streams are on %s", dir, strings.Join(missed, ", ")), name}
+		return holds{fmt.Errorf("no server runs on %s, and its streams are on %s", dir, strings.Join(missed, ", ")), nameThem}
 	case Apply:
-		return holds{fact, name + ", or change only the directory with --offline"}
+		return holds{fact, nameThem + ", or change only the directory with --offline"}
 	case ReplaceSystem, ReplaceOperator:
-		return holds{fact, name + "; or change only the directory with --offline, and then restart every server with " +
+		return holds{fact, nameThem + "; or change only the directory with --offline, and then restart every server with " +
 			"the output of cotalctl broker config"}
 	}
-	return holds{fact, name + "; or change only the directory with --offline, and update them later: " + provisionCommand(f) + " --server URL"}
+	return holds{fact, nameThem + "; or change only the directory with --offline, and update them later: " + provisionCommand(f) + " --server URL"}
 }
 
 // provisionCommand returns provision space for the first space of the facts.
@@ -107,7 +110,7 @@ func provisionCommand(f Facts) string {
 
 // serverFlag returns --server with the servers that earlier runs have named.
 func serverFlag(d *keydir.Dir) string {
-	named, _ := addresses(d, true) // the remedy can do without them
+	named, _ := addresses(d, namedServers) // the remedy can do without them
 	return "--server " + cmp.Or(strings.Join(slice.Map(named, show.Word), ","), "URL")
 }
 
@@ -124,7 +127,7 @@ func serversElsewhere(f Facts, _ Kind) error {
 	if f.Reaches != OwnBroker || replicated {
 		return nil
 	}
-	named, err := addresses(f.Dir, true)
+	named, err := addresses(f.Dir, namedServers)
 	if len(named) == 0 {
 		return err
 	}
@@ -139,7 +142,7 @@ func superseded(f Facts, kind Kind) error {
 	switch {
 	case f.Superseded == nil:
 		return nil
-	case kind == RevokeByRecord && !errors.Is(f.Superseded, keydir.ErrBlocked):
+	case kind == RevokeByRecord && !errors.Is(f.Superseded, keydir.ErrBlocked): // ErrBlocked: a move or restore has closed the accounts
 		return holds{fmt.Errorf("%w, and lacks the newer credentials and contracts", keydir.ErrSuperseded), revokeFromCurrentCopy}
 	case kind == ReplaceOperator:
 		return holds{errors.Unwrap(f.Superseded), "use that copy; if a thief of the operator key made the change, use --offline"}
@@ -160,7 +163,7 @@ func notPushed(f Facts, rec record.Record) error {
 	if f.InSync || rec.Away != "" || !keydir.NotPushedFlag.IsSet(f.Dir, rec.Space) {
 		return nil
 	}
-	known, err := addresses(f.Dir, false)
+	known, err := addresses(f.Dir, allServers)
 	remedy := "push them with cotalctl provision space " + rec.Space
 	serving := f.Serving != nil && f.Serving()
 	if len(known) > 0 {

@@ -58,7 +58,7 @@ func (f Finding) String() string {
 // Set is the conditions that hold, in the order of the table.
 type Set []Finding
 
-// Read finds the conditions in which a kind of command follows one of the given rules.
+// Read finds the conditions that hold, and whose rule for this kind of command is among rules. RefuseWork counts as Refuse, or in a plan as Warn.
 func Read(f Facts, kind Kind, rules ...Rule) (found Set) {
 	for c := range Condition(Count) {
 		rule := RuleOf(c, kind)

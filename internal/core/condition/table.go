@@ -21,7 +21,7 @@ const (
 	Rotating                             // a signing key or the system key is being replaced
 	SourceDiffers                        // the contract's files are not the version that was provisioned
 	FollowsBackup                        // the space reads its contract from the copy that a backup has brought
-	RevocationsToRepeat                  // a restore has undone revocations of the plane
+	RevocationsToRepeat                  // a restore has undone revocations of the plane, the service that issues credentials
 	SystemCredsDue                       // the system credentials have used half of their lifetime
 	Relocated                            // server.conf names the files of another directory
 
@@ -62,7 +62,7 @@ const (
 	Warn       Rule = 'W'
 	WarnAfter  Rule = 'A' // the command warns if the condition holds at its end
 	Repair     Rule = 'F' // the command ends the condition, and warns if it stops before that
-	FailAfter  Rule = 'X' // the command does its work, and then exits with 3
+	FailAfter  Rule = 'X' // the command does its work, and then fails as refused (exit code 3)
 	Refuse     Rule = 'R'
 	RefuseWork Rule = 'P' // as Refuse, but --plan gets only a warning
 )

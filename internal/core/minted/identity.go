@@ -17,6 +17,8 @@ func ID(i keydir.Issued) string { return fmt.Sprint(i.User, i.Issuer, i.IssuedAt
 // commonTags are the tags that all users of a profile share.
 var commonTags = []string{"profile", "space"}
 
+const anyName = false // for byName of [group.withValues]: the users' names need not agree
+
 // Users finds the credentials that belong to the same user. A user is a profile with the values of its tags. The tags of a profile can
 // change between two credentials, so the recorded parameters stand in for a tag that a credential lacks.
 type Users struct {
@@ -26,12 +28,13 @@ type Users struct {
 	replaced map[string]bool   // the results of [Users.Replaced], by account and [identity.key]
 }
 
-// UsersOf indexes credentials. Two lifecycles of one principal, or two instances of one endpoint, count as different users.
+// UsersOf indexes credentials. It ignores the tag "credential", which has the user's key. Two activations of one principal (the tag "uid"),
+// or two processes of one endpoint (the tag "instance"), count as different users.
 func UsersOf(c *contract.Contract, records []keydir.Issued) *Users {
 	return index(c, records, "credential")
 }
 
-// HoldersOf is like [UsersOf], but a new lifecycle or instance counts as the same user. It tells whether a credential has been replaced.
+// HoldersOf is like [UsersOf], but a new activation or instance counts as the same user. It tells whether a credential has been replaced.
 func HoldersOf(c *contract.Contract, records []keydir.Issued) *Users {
 	return index(c, records, "credential", "uid", "instance")
 }
@@ -87,7 +90,7 @@ func (u *Users) match(own identity, g *group) (found []keydir.Issued, certain bo
 	if slices.Equal(ownFields, otherFields) {
 		return g.withValues(own, ownFields, bothNamed), true
 	}
-	if own.Contract != "" && own.Contract == other.Contract { // the fields differ by an optional parameter, and so do the users
+	if sameVersion := own.Contract != "" && own.Contract == other.Contract; sameVersion { // then an optional parameter tells the users apart
 		return nil, false
 	}
 	return u.matchAcrossVersions(own, ownFields, g, otherFields)
@@ -109,7 +112,7 @@ func (u *Users) matchAcrossVersions(own identity, ownFields []string, g *group, 
 	oneLacksValues := len(own.values) == 0 || len(other.values) == 0 // releases before 0.4 did not record the parameters
 	if neitherHasTags && oneLacksValues {
 		ownIsWholeProfile := len(own.values) == 0 // nothing narrows own to one user
-		return g.withValues(own, nil, false), ownIsWholeProfile
+		return g.withValues(own, nil, anyName), ownIsWholeProfile
 	}
 	return g.withRenamedValue(own), false // a parameter may have been renamed
 }
@@ -124,7 +127,7 @@ func (u *Users) underFormerProfile(own identity, g *group) []keydir.Issued {
 	}
 	shared := other.knows(own.fields())
 	if bothAnonymous := len(own.values)+len(other.values) == 0; len(shared) > 0 || bothAnonymous {
-		return g.withValues(own, shared, false)
+		return g.withValues(own, shared, anyName)
 	}
 	return g.withRenamedValue(own) // a parameter may have been renamed too
 }

@@ -53,15 +53,15 @@ func namingParams(c *contract.Contract, id identity) (names []string) {
 	wasParam := func(name string) bool { return id.Values[name] != nil }
 	allRenamed := profile != nil && slices.ContainsFunc(id.fields(), wasParam) && !slices.ContainsFunc(profile.Params, stillKnown)
 	switch {
-	case profile != nil && !allRenamed:
+	case profile != nil && !allRenamed: // the profile's parameters, except those that default to the user's key
 		for _, param := range profile.Params {
 			if param.Default != contract.DefaultUserKey {
 				names = append(names, param.Name)
 			}
 		}
-	case len(id.tags) == 0:
+	case len(id.tags) == 0: // the recorded parameters
 		names = sorted.Keys(id.values)
-	default:
+	default: // the credential's tags, in the order in which they were minted
 		for _, tag := range tagsWithout(id.Issued, "profile:", "space:", "credential:") {
 			name, _, _ := strings.Cut(tag, ":")
 			names = append(names, name)

@@ -52,7 +52,7 @@ func OverprivilegedIn(d *keydir.Dir, space string, now time.Time) ([]Overprivile
 	if err != nil || stored.Current == "" || record.ManagedByApply(rec) {
 		return nil, err
 	}
-	if !record.BuiltIn(rec.Contract) {
+	if !record.BuiltIn(rec.Contract) { // pass no contract, so that it is loaded only if a credential needs it
 		return OverprivilegedUnder(d, rec, nil, stored.Current, now)
 	}
 	next, err := record.ContractOf(rec)
@@ -84,13 +84,14 @@ func OverprivilegedUnder(d *keydir.Dir, rec record.Record, next *contract.Contra
 	scoped := func(i keydir.Issued) bool {
 		return slices.ContainsFunc(rec.Scoped, func(k keydir.ScopedKey) bool { return k.Key == i.Issuer })
 	}
-	issued, err = StillValid(d, rec.Space, slice.Filter(issued, func(i keydir.Issued) bool {
+	mayExceed := func(i keydir.Issued) bool {
 		if i.Account == d.SystemAccount() { // all spaces share the system account, and mint issues none of its users
 			return false
 		}
 		ofOtherVersion := !unchanged && cmp.Or(i.Contract, stored.First) != version // a record without a version is of the first one
 		return scoped(i) || ofOtherVersion
-	}))
+	}
+	issued, err = StillValid(d, rec.Space, slice.Filter(issued, mayExceed))
 	if err == nil && next == nil && len(issued) > 0 {
 		next, err = record.ContractOf(record.AtVersion(rec, version))
 	}
@@ -167,7 +168,7 @@ func LostBy(earlier, next *contract.Contract, rec record.Record, i keydir.Issued
 			lost = append(lost, fmt.Sprintf(format, g.Row.ID, g.Dir, g.Entry.Pattern))
 		}
 	}
-	compared := false
+	compared := false // earlier has compiled at least one of the inputs
 	for _, in := range inputs {
 		in.UserKey = i.User
 		had, err := grantsUnder(earlier, rec.Topology, i.Profile, in)

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Principal is a principal that has a valid credential, together with the durables that its newest credential uses.
+// Principal is an agent or a person that has a valid credential, together with the durable consumers that its newest credential uses.
 type Principal struct {
 	Name        string   // the name that cotalctl users prints
 	Flags       string   // the command-line flags that set its parameters; a space precedes each flag
@@ -40,7 +40,7 @@ func Principals(d *keydir.Dir, c *contract.Contract, t *contract.Topology, space
 		return nil, err
 	}
 	slices.SortStableFunc(issued, func(a, b keydir.Issued) int { return cmp.Compare(a.IssuedAt, b.IssuedAt) })
-	byDurable := map[string]Principal{}
+	byDurable := map[string]Principal{} // by the principal's first own durable; a newer credential replaces an older one
 	for _, i := range issued {
 		in := jwtplan.Fixed(keydir.ScopedKey{Params: i.Values}, space, nil) // turns the recorded parameters into an input
 		in.UserKey = compile.PlaceholderKey

@@ -18,8 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// In this file, a login is an [apply.Login]: the change log's description of a credential.
-
 // NamedLogin describes a credential for the change log, under its user's name.
 func NamedLogin(c *contract.Contract, i keydir.Issued) apply.Login {
 	login := changelog.LoginOf(i)
@@ -81,8 +79,8 @@ func StillValid(d *keydir.Dir, space string, records []keydir.Issued) ([]keydir.
 	}), err
 }
 
-// AllRevocations returns the revocations of an account that the directory, a server or a waiting set has. Another copy of the directory may
-// have revoked a credential, and that one must not count as a user's replacement.
+// AllRevocations returns the revocations of an account that the directory or a server has, or that wait in the space's folder. Another copy
+// of the directory may have revoked a credential, and that one must not count as a user's replacement.
 func AllRevocations(s record.Loaded, a *keydir.Account, serverJWTs []string, now time.Time) jwt.RevocationList {
 	all := jwt.NewAccountClaims(a.Public)
 	all.Revocations = maps.Clone(a.Claims.Revocations)

@@ -20,8 +20,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// The ledger is the plane's list of all issued credentials. This file enters the credentials that cotalctl mint issues.
-
 // enterWait is how long a mint waits for the ledger.
 const enterWait = 10 * time.Second
 
@@ -38,8 +36,8 @@ func OfHost(c *contract.Contract, i keydir.Issued) bool {
 // ByPlane reports whether the plane issued a credential. The plane tags each credential with the user's key.
 func ByPlane(i keydir.Issued) bool { return slices.Contains(i.Tags, "credential:"+i.User) }
 
-// enterInLedger enters recorded host credentials in the plane's ledger before they are handed out (§13.1). A repair may need a credential while the
-// ledger is unreachable. The credential is then only logged, if the request sets Unledgered or an older release enabled the plane.
+// enterInLedger enters recorded host credentials in the plane's ledger before they are handed out (Cotal specification, §13.1). If the ledger is
+// unreachable, it fails. But if the request sets Unledgered, as for a repair, or an older release enabled the plane, it only logs the credentials.
 func (m *run) enterInLedger(records []keydir.Issued) error {
 	if !m.record.Plane {
 		return nil
@@ -69,8 +67,8 @@ func (m *run) enterInLedger(records []keydir.Issued) error {
 	return m.dir.AppendLog(m.record.Space, m.env.Now(), unentered...)
 }
 
-// askPlaneToEnter calls the route EnterHosts on the plane's socket. It builds the request itself, because this package cannot import the plane's
-// client. If the socket cannot be dialed, it falls back to [space.EnterInLedger].
+// askPlaneToEnter asks the plane, through its socket, to enter the host credentials that are on record. It builds the request itself, because this
+// package cannot import the plane's client. If the socket cannot be dialed, it falls back to [space.EnterInLedger].
 func (m *run) askPlaneToEnter() error {
 	ctx, cancel := context.WithTimeout(m.env.Context, enterWait)
 	defer cancel()

@@ -65,7 +65,8 @@ type Repaired struct {
 	Space  string
 }
 
-// Repair signs and logs a credential for repairs. It needs only one running server, and skips the doctor: the servers are known to be unhealthy.
+// Repair signs, logs and tests a credential for repairs. For a user of the directory's own system account, it also pushes the signing key to the
+// servers. It needs only one running server, and skips the doctor: the servers are known to be unhealthy.
 func Repair(env *space.Env, r RepairRequest) (*Repaired, error) {
 	if repairSubjects[r.Kind] == nil {
 		return nil, exit.Usage(fmt.Errorf("--repair takes servers, streams or purge, not %q", r.Kind), "see cotalctl explain cluster#repairs")
@@ -130,7 +131,7 @@ func (r RepairRequest) signer(env *space.Env, d *keydir.Dir, rec record.Record) 
 	switch {
 	case r.Kind == RepairServers && r.Account != "":
 		return nil, nil, exit.Usage(errors.New("--account cannot be used with --repair servers"), "leave it out")
-	case r.Kind != RepairStreams:
+	case r.Kind != RepairStreams: // the other repairs need a user of the system account
 		key, err := keydir.SystemSigner(d, env.Rand)
 		return key, d.System().Claims, err
 	}

@@ -154,7 +154,7 @@ func (m *run) mintForPolicy() (*Minted, error) {
 		return m.mintUnscoped()
 	}
 	out, err := m.mintWithKey(k)
-	if !errors.As(err, &credential.UnfitError{}) {
+	if templateCannotExpress := errors.As(err, &credential.UnfitError{}); !templateCannotExpress {
 		return out, err
 	}
 	if out, err = m.mintUnscoped(); err == nil {

@@ -37,6 +37,7 @@ func readUserKey(r Request) (u userKey, err error) {
 }
 
 // checkUserKey refuses a revoked key, because a newer JWT would admit that user again. It also refuses the key of a system credential.
+// It warns if the earlier credential was revoked with all users.
 func (m *run) checkUserKey() error {
 	for _, name := range m.topology.Accounts {
 		acc, err := m.loaded().Account(name)
@@ -79,7 +80,7 @@ func (m *run) checkNotSystemUser() error {
 	return nil
 }
 
-// keyedLifecycle returns the lifecycle that creates durables for the profile's user key, or "".
+// keyedLifecycle returns the contract's lifecycle (a kind of user to provision) that creates durables for the profile's user key, or "".
 func (m *run) keyedLifecycle() string {
 	for _, l := range sorted.Values(m.contract.Lifecycles) {
 		if l.Profile == m.profile.Name && contract.KeyParam(m.profile) != "" {

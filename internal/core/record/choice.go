@@ -51,7 +51,7 @@ func (choice Choice) Changes(dir, name string) bool {
 	if errRecord != nil || errVersion != nil {
 		return true
 	}
-	return Digest(choice, Record{}) != cmp.Or(version, Digest(Choice{}, rec))
+	return Digest(choice, Record{}) != cmp.Or(version, Digest(Choice{}, rec)) // without a stored version, the recorded contract counts
 }
 
 // LoadContract loads an embedded contract by name, a policy file, or a contract directory.
@@ -75,7 +75,8 @@ func LoadContract(name string) (*contract.Contract, error) {
 		return nil, err
 	}
 	// Check every row of an overlay now, so that a faulty overlay also fails commands that compile only unaffected profiles.
-	if err := compile.CheckOverlay(c, compile.SampleText(c.Grammars[compile.SpaceParam], 0)); err != nil {
+	anySpaceName := compile.SampleText(c.Grammars[compile.SpaceParam], 0)
+	if err := compile.CheckOverlay(c, anySpaceName); err != nil {
 		return nil, err
 	}
 	return c, nil
@@ -123,7 +124,7 @@ func TopologyOf(choice Choice, c *contract.Contract, rec Record) (*contract.Topo
 	switch {
 	case ok:
 		return topology, nil
-	case choice.Topology == "":
+	case choice.Topology == "": // the unknown topology is the record's, not the user's
 		return nil, exit.Failed(fmt.Errorf("%s has no topology %q, which the space's record names", c.Name, rec.Topology),
 			"restore its space.yaml, or the contract that it names")
 	}

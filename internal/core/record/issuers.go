@@ -26,7 +26,7 @@ func Issuers(d *keydir.Dir, name string, now time.Time) (issuer.Expected, error)
 		return want, err
 	}
 	want.ID = VersionOf(provisioned)
-	if !ManagedByApply(rec) {
+	if !ManagedByApply(rec) { // want.Earlier loads the earlier versions when they are needed
 		want.Earlier = rec.storedVersions
 	}
 	all, err := (&accounts.Writer{Dir: d, Space: name}).InOrder()
@@ -37,14 +37,14 @@ func Issuers(d *keydir.Dir, name string, now time.Time) (issuer.Expected, error)
 			want.Accounts = append(want.Accounts, a.Public)
 		}
 	}
-	// From adds what the records in the space's folder say.
+	// From completes the result from the records that apply keeps in the space's folder.
 	return want.From(target.State{Home: Home(d.Path()), Policy: name}), err
 }
 
 // storedVersions loads the earlier versions of the space's contract. It skips an unreadable version, whose logins then count as overprivileged.
 func (r Record) storedVersions() (all []issuer.Version) {
 	current, _ := StoredVersion(r)
-	folders, _ := os.ReadDir(keydir.ContractPath(r.Dir, r.Space, ""))
+	folders, _ := os.ReadDir(keydir.ContractPath(r.Dir, r.Space, "")) // "" names the folder of all versions
 	for _, folder := range folders {
 		if folder.Name() == current {
 			continue

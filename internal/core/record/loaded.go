@@ -124,8 +124,8 @@ func storesOf(c *contract.Contract, t *contract.Topology, space string) (stores 
 func (s Loaded) ForProvision() *provision.Space {
 	settings := map[string]string{}
 	for name, value := range s.Info.Settings {
-		if choice := s.Contract.Settings[name]; choice != nil {
-			maps.Copy(settings, choice.Values[value])
+		if setting := s.Contract.Settings[name]; setting != nil {
+			maps.Copy(settings, setting.Values[value])
 		}
 	}
 	sp := &provision.Space{Contract: Limited(s.Contract, s.Info), Topology: s.Topology, Name: s.Name, Settings: settings,

@@ -113,11 +113,11 @@ func (choice Choice) onlySpace(dir string) (only string, rec Record, err error) 
 	}
 	for i, name := range names {
 		other, err := Read(dir, name)
-		var difference, flag string
+		var difference, flag string // what differs from the first space, and the flag that would decide it
 		switch {
 		case err != nil:
 			return "", rec, err
-		case other.Contract == "":
+		case other.Contract == "": // the space has a folder, but no record
 			return "", rec, NoSpace(dir, name, names)
 		case i == 0:
 			rec = other

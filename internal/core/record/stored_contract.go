@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// ContractFiles reads a policy file, or the files of a contract. It skips unreadable files, because loading the contract reports them.
+// ContractFiles reads a policy file or the files of a contract, and reports which it was. It skips unreadable files, because loading reports them.
 func ContractFiles(path string) (texts map[string][]byte, policy bool) {
 	info, err := os.Stat(path)
 	if isPolicyFile := err == nil && !info.IsDir() && !BuiltIn(path); !isPolicyFile {

@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
 
-// Adjustable reports whether a space may set a stream's max_bytes. The contract allows this with when-full, or if the stream is updatable and sets
-// both max_bytes and max_age without protecting either.
+// Adjustable reports whether a space may set a stream's max_bytes. The contract allows this if it says what the full stream does (when-full), or
+// if the stream is updatable and sets both max_bytes and max_age without protecting either.
 func Adjustable(r *contract.Resource) bool {
 	unprotected := func(key string) bool {
 		limit, _ := r.Config[key].(int64)
@@ -22,7 +22,7 @@ func Adjustable(r *contract.Resource) bool {
 }
 
 // Limited returns the contract with a space's stream limits applied to each [Adjustable] stream. There are two exceptions. A stream keeps its
-// max_bytes if the plane limits its size instead (--shares). A stream whose when-full is refuse keeps its max_age, and if the space sets
+// max_bytes if the plane limits each sender instead (--shares). A stream whose when-full is refuse keeps its max_age, and if the space sets
 // max_bytes, the stream discards new messages in place of old ones.
 func Limited(c *contract.Contract, info keydir.SpaceInfo) *contract.Contract {
 	limits := info.Limits
@@ -49,5 +49,5 @@ func Limited(c *contract.Contract, info keydir.SpaceInfo) *contract.Contract {
 	return &out
 }
 
-// Trimmed reports whether a stream's when-full is trim: the stream drops its oldest messages, unless a plane shares it out among its senders.
+// Trimmed reports whether a stream's when-full is trim: the stream drops its oldest messages, unless a plane limits each of its senders.
 func Trimmed(r *contract.Resource) bool { return r.WhenFull == contract.Trim }

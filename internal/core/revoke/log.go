@@ -14,7 +14,7 @@ import (
 )
 
 // logEntry returns the change log's entry for a revocation set. It reads the set and not the accounts, which stay unchanged in a
-// superseded directory: one that another copy has overtaken on the servers.
+// superseded directory.
 func logEntry(s *space.Space, set keydir.RevocationSet, records []keydir.Issued) changelog.Entry {
 	revoked := slice.Filter(records, set.Revokes)
 	entry := changelog.Entry{Origin: changelog.OriginOf(s.Env.Context, "revoke"), Event: changelog.Change, Ended: minted.Logins(s.Loaded, revoked)}

@@ -17,14 +17,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/minted"
 )
 
-// contractRecordsOf finds the credentials of a contract's user by its printed name, principal, actor, lifecycle or endpoint. It refuses a name that
-// several principals share, and a user whom only the plane can revoke permanently.
+// contractRecordsOf finds the credentials of a contract's user by one of the names of [minted.NamesOf]. It refuses a name that several
+// principals share, and a user whom only the plane can revoke permanently. It warns if the name is that of a profile with several users.
 func (r *resolver) contractRecordsOf(name string) ([]keydir.Issued, error) {
 	found := slice.Filter(r.records, func(i keydir.Issued) bool {
 		return name != "" && slices.Contains(minted.NamesOf(r.space.Contract, i), name)
 	})
 	names := minted.HolderNames(found)
-	unrecorded, err := r.space.Dir.Gap(r.space.Name) // the period whose records were lost, such as between a backup and its restore
+	unrecorded, err := r.space.Dir.Gap(r.space.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func planOf(s *space.Space, set keydir.RevocationSet) (*provision.Plan, error) {
 		inspected = append(inspected, acc)
 	}
 	if !s.Servers.NoServer {
-		const adopt = false
+		const adopt = false                          // only provision space --adopt may continue with a superseded directory
 		callout, _ := space.InspectCallout(s, adopt) // the push reports the error, after the revocation
 		inspected = append(inspected, callout...)
 	}
@@ -59,8 +59,7 @@ func planOf(s *space.Space, set keydir.RevocationSet) (*provision.Plan, error) {
 	return space.NewPlan(s.Name, append(actions, system.Actions...)...), nil
 }
 
-// inspect plans the change of one account. If no server runs, or the directory is superseded (another copy of it has changed the account on
-// the servers), the plan shows only the revocations.
+// inspect plans the change of one account. If no server runs, or the directory is superseded, the plan shows only the revocations.
 func inspect(s *space.Space, name string, set keydir.RevocationSet) (space.AccountState, error) {
 	a, serverJWTs, err := s.AccountWithServerJWTs(name)
 	if err != nil {
@@ -68,7 +67,7 @@ func inspect(s *space.Space, name string, set keydir.RevocationSet) (space.Accou
 	}
 	spec := space.Spec{AccountSpec: accounts.RevocationSpec(a, set, nil, s.Env.Now())}
 	spec.MaxJWT = s.Servers.MaxPayload()
-	if s.Dir.CheckCurrent(a, serverJWTs) == nil && !s.Servers.NoServer {
+	if isCurrent := s.Dir.CheckCurrent(a, serverJWTs) == nil; isCurrent && !s.Servers.NoServer {
 		return space.InspectAccount(s, name, spec)
 	}
 	acc := space.AccountState{Name: name, Spec: spec, Change: keydir.None, Diff: slices.Concat(
@@ -81,8 +80,8 @@ func inspect(s *space.Space, name string, set keydir.RevocationSet) (space.Accou
 	return acc, err
 }
 
-// storeAndPush calls resolve while the accounts are locked, and stores the revocation set. It then pushes the accounts: first to the
-// servers that have answered, then to the directory's other brokers, and last to the servers that are slow.
+// storeAndPush calls resolve while the accounts are locked, stores the revocation set and logs it. It then pushes the accounts: first to
+// the servers that have answered, then to the directory's other brokers, and last to the servers that are slow.
 func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 	var entry changelog.Entry
 	writer := s.Writer()
@@ -92,10 +91,10 @@ func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 		}
 		result, err := resolve()
 		entry = logEntry(s, result.set, result.records)
-		// A detached run leaves the directory's files alone, because a run elsewhere may be changing them. It saves only the revocation
-		// set. So the set carries the log entry, and a later run appends it to the log.
+		// Detached means that the directory is a team's shared copy (docs/team.md), which a run on another machine may be changing. This run
+		// then saves only the revocation set. So the set carries the log entry, and a later run appends it to the log.
 		if s.Request.Detached {
-			entry.Late = true                  // marks an entry that a later run appends
+			entry.Late = true
 			line, _ := entry.Line(s.Env.Now()) // cannot fail: the entry has only strings and numbers
 			result.set.Log = string(line)
 		}

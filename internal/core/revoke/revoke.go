@@ -60,7 +60,7 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 	}
 	union := atPlan.resolveAll(all, stop)
 	set, err := revocationsOf(s, union, atPlan.records, chosen, everywhere)
-	if err != nil || len(union.users) == 0 {
+	if err != nil || len(union.users) == 0 { // without users, the first argument has failed
 		return nil, cmp.Or(err, all[0].Err)
 	}
 	noteIssuers(s, union)
@@ -91,18 +91,19 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 		return resolved{set, current.records}, err
 	}
 	// The change is "unlogged" because storeAndPush writes the log entry itself.
-	return s.UnloggedChange(plan, func() error {
+	change := s.UnloggedChange(plan, func() error {
 		if err := storeAndPush(s, resolveAgain); err != nil {
 			return err
 		}
 		keydir.WarnOfRevocations(s.Env.Notes, s.Dir, s.Name, s.Servers.MaxPayload())
 		for _, r := range all {
 			if r.Err == nil {
-				r.Err = cmp.Or(confirm(s, r, everywhere), checkOtherSpaces(r.User))
+				r.Err = cmp.Or(conclude(s, r, everywhere), checkOtherSpaces(r.User))
 			}
 		}
 		return nil
-	}), noteOtherCredentials(s, union, atPlan.records)
+	})
+	return change, noteOtherCredentials(s, union, atPlan.records)
 }
 
 // isIn reports whether a revocation set revokes one of the user's keys.
@@ -113,9 +114,9 @@ func (r *Revocation) isIn(set keydir.RevocationSet) bool {
 	})
 }
 
-// noteIssuers warns that the plane or the callout still admits the revoked users with their secrets or tokens.
+// noteIssuers warns that the revoked users can still log in through the plane or the callout, with their secrets or tokens.
 func noteIssuers(s *space.Space, t revokeTarget) {
-	if s.Info.Plane { // the plane rewrites its logins file at each start, so a rule there would not last
+	if s.Info.Plane { // give no advice about the callout's rules: the plane rewrites them at each start
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the principal's secrets and login tokens stay valid; revoke them with cotalctl login revoke NAME")
 	} else if s.Info.Callout {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: "+apply.TokensStay)
@@ -141,18 +142,18 @@ func warnOfRecords(s *space.Space) {
 	}
 }
 
-// confirm concludes a revocation after the push. A revocation of "*" in all accounts also covers the credentials whose records were lost, so it
-// closes the unrecorded period. A name covers only the keys that the directory knows, so confirm fails if that user may still log in.
-func confirm(s *space.Space, r *Revocation, everywhere bool) error {
+// conclude finishes a revocation after the push. A revocation of "*" in all accounts also covers the credentials whose records were lost, so it
+// closes the unrecorded period. A name covers only the keys that the directory knows, so conclude fails if that user may still log in.
+func conclude(s *space.Space, r *Revocation, everywhere bool) error {
 	done := "the recorded credentials of " + r.User + " are revoked"
 	allRevoked := r.User == jwt.All && everywhere
 	switch {
 	case allRevoked && isStored(s):
-		const secretsToo = false
+		const secretsToo = false // the principals' secrets stay valid
 		return space.EndUnrecordedPeriod(s, secretsToo)
-	case !r.target.named:
+	case !r.target.named: // a key, a file or "*" does not depend on the records
 		return nil
-	case r.target.unread != nil:
+	case r.target.unread != nil: // a record could not be read, and it may be this user's
 		return exit.Refused(fmt.Errorf("%s, but %w", done, r.target.unread), exit.Advice(r.target.unread))
 	}
 	if err := condition.FailureAfter(s.Facts(), condition.RevokeByRecord, done); err != nil {
@@ -166,7 +167,7 @@ func confirm(s *space.Space, r *Revocation, everywhere bool) error {
 	return err
 }
 
-// isStored reports whether the directory's accounts got the revocation. They do not if the directory is out of date, or if the run may only push.
+// isStored reports whether the directory's accounts got the revocation. They do not if the directory is superseded, or another run may be editing it.
 func isStored(s *space.Space) bool { return s.Servers.Result.Superseded == nil && !s.Writer().PushOnly }
 
 // usersElsewhere returns a function that fails for a key which only another space of the directory has on record: revoking it here has no effect.

@@ -19,11 +19,11 @@ const thisSpaceOnly = false
 // would also revoke the directory's own credentials. So there "*" revokes each known user by key, and only if everywhere is set.
 func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, accounts []string, everywhere bool) (keydir.RevocationSet, error) {
 	set := keydir.RevocationSet{Users: map[string]jwt.RevocationList{}, Keys: t.users, Given: t.given}
-	unrecorded, err := s.Dir.Gap(s.Name) // the period whose records were lost, such as between a backup and its restore
+	unrecorded, err := s.Dir.Gap(s.Name)
 	if err == nil {
 		err = s.CompareRevisions(thisSpaceOnly)
 	}
-	superseded := errors.Is(err, keydir.ErrSuperseded) // another copy of the directory has changed the accounts on the servers
+	superseded := errors.Is(err, keydir.ErrSuperseded)
 	if err != nil && !superseded {
 		return set, err
 	}
@@ -62,8 +62,9 @@ func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, acco
 // the future would otherwise stay valid. The revocation is needed if the user is unknown or has an unrevoked credential there. If the records may be
 // incomplete, a revoked credential counts too: it may have been renewed.
 func revocationIn(s *space.Space, acc *keydir.Account, user string, known []keydir.Issued, incomplete bool) (at int64, needed bool) {
-	needed = user == jwt.All || !slices.ContainsFunc(known, func(i keydir.Issued) bool { return i.User == user })
-	if _, revoked := acc.RevokedByKey(user); revoked && space.InBatch(s.Env) && !incomplete { // a batch that runs again changes nothing
+	unknownUser := !slices.ContainsFunc(known, func(i keydir.Issued) bool { return i.User == user })
+	needed = user == jwt.All || unknownUser
+	if _, revoked := acc.RevokedByKey(user); revoked && space.InBatch(s.Env) && !incomplete { // a repeated cotalctl batch changes nothing
 		needed = false
 	}
 	at = s.Env.Now().Unix()

@@ -31,7 +31,7 @@ type revokeTarget struct {
 	given  []keydir.Issued // the credentials in the files that were named
 	unsure []keydir.Issued // credentials that may belong to the named user; they are not revoked
 	named  bool            // the argument is a name, which covers only the keys on record
-	unread error           // why the name may have a further credential
+	unread error           // the error of an unreadable record, which may be a further credential of the name
 }
 
 // resolver finds the users that an argument stands for. It reads the accounts once, however many users are revoked.
@@ -111,9 +111,9 @@ func (r *resolver) targetOf(arg string) (revokeTarget, error) {
 	switch {
 	case err != nil || len(t.users) > 0:
 		return t, err
-	case r.unread != nil:
+	case r.unread != nil: // the name may be in a record that could not be read
 		return revokeTarget{}, r.unread
-	case fileErr != nil:
+	case fileErr != nil: // arg looks like a path, but there is no such file
 		return revokeTarget{}, exit.Failed(fileErr, "no unexpired credential on record has that name either; "+r.unknownNameHint(arg))
 	}
 	return revokeTarget{}, exit.Usage(fmt.Errorf("%q is not a public user key, a .creds or .jwt file, \"*\", a public signing key, "+
@@ -160,8 +160,9 @@ func (r *resolver) byName(name string) (revokeTarget, error) {
 	}
 	same, unsure := r.users().Same(creds...) // the user may have credentials with other tags, and so with another name
 	names := slice.Group(creds, func(i keydir.Issued) string { return i.Name })
-	ofOtherUser := func(i keydir.Issued) bool { // two listed users may have the same parameters
-		return minted.IsListed(i) && names[i.Name] == nil || r.keyReassigned(i)
+	ofOtherUser := func(i keydir.Issued) bool {
+		otherListedUser := minted.IsListed(i) && names[i.Name] == nil // two listed users may have the same parameters
+		return otherListedUser || r.keyReassigned(i)
 	}
 	creds = append(creds, slices.DeleteFunc(same, ofOtherUser)...)
 	unsure = slices.DeleteFunc(unsure, ofOtherUser)

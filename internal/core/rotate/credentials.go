@@ -23,27 +23,27 @@ type credentialClasses struct {
 // classifyCredentials groups unexpired credentials by whether their user still has a credential after the old key is removed. It ignores revoked
 // credentials, and credentials that their users fetch again when needed.
 func classifyCredentials(c *contract.Contract, records []keydir.Issued, revoked jwt.RevocationList, r *keydir.Rotation) credentialClasses {
-	var h credentialClasses
+	var classes credentialClasses
 	var fresh, old []keydir.Issued
 	for _, i := range records {
 		switch {
-		case i.Fetched || jwtplan.IsRevoked(revoked, i): // ignored
+		case i.Fetched || jwtplan.IsRevoked(revoked, i): // its user needs no replacement
 		case i.Issuer == r.New:
 			fresh = append(fresh, i)
 		case i.Issuer == r.Old:
 			old = append(old, i)
 		}
 	}
-	h.newCount = len(fresh)
+	classes.newCount = len(fresh)
 	renewed := minted.HoldersOf(c, fresh)
 	for _, i := range old {
 		if renewed.Replaced(i) {
-			h.replaced = append(h.replaced, i)
+			classes.replaced = append(classes.replaced, i)
 		} else {
-			h.unreplaced = append(h.unreplaced, i)
+			classes.unreplaced = append(classes.unreplaced, i)
 		}
 	}
-	return h
+	return classes
 }
 
 // credentialsOf returns an account's unexpired credentials: the recorded credentials, the .creds files stored with the space and, if connected is

@@ -48,10 +48,10 @@ func Operator(env *space.Env, req space.Request, rootFile string) (*space.Change
 	onlyRootChanges := takeRoot && d.OneOperatorKey() // the change then starts empty, and planRoot adds its only step
 	change := &space.Change{Plan: space.NewPlan(""), Reached: func() []string { return nil }, Apply: func() error { return nil }}
 	switch {
-	case !takeRoot && d.RootOffline():
+	case !takeRoot && d.RootOffline(): // the root key's seed is not in the directory
 		err = exit.Refused(errors.New("the root key is offline, and a rotation replaces it too"),
 			"name a file for the new one with --take-root FILE")
-	case !onlyRootChanges:
+	case !onlyRootChanges: // replace the key that signs the accounts
 		change, err = planOperator(s)
 	}
 	if err == nil && takeRoot {

@@ -23,7 +23,7 @@ func serverAccounts(s *space.Space, accounts []*keydir.Account) (tokens []string
 		return nil, "", err
 	}
 	tokens = s.Dir.Resolved("", keys) // the JWTs in the resolver folder of the directory's own store
-	var read, unread []string
+	var read, unread []string         // the addresses of the servers whose JWTs were found on this machine, and of the others
 	for _, server := range known {
 		if server.Store == "" { // the server uses the directory's own store, which was read above
 			continue
@@ -49,7 +49,7 @@ func serverAccounts(s *space.Space, accounts []*keydir.Account) (tokens []string
 	return tokens, warning, nil
 }
 
-// askServers looks up accounts on every running server. It takes the names of the system credentials from the first space's contract.
+// askServers looks up accounts on every running server. It sets s.Contract to the first space's, which names the system credentials.
 func askServers(s *space.Space, keys []string) (tokens []string, err error) {
 	names, err := s.Dir.Spaces()
 	if err != nil || len(names) == 0 {

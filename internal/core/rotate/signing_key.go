@@ -141,7 +141,7 @@ func planAddition(s *space.Space, k *keyRotation) provision.Action {
 		act.Action = provision.Refuse
 		act.Reason = fmt.Sprintf("the account has %d signing keys and no record of which is the older: remove the others by hand",
 			k.account.PlainSigners())
-	default:
+	default: // the account does not have a new key yet
 		act.Action, act.Diff = provision.Create, []string{"signs from now on; " + k.account.Signing + " stays trusted"}
 	}
 	return act

@@ -78,7 +78,8 @@ func planRemoval(s *space.Space, k *keyRotation, revoked jwt.RevocationList, aba
 	return act, listInvalidated(s, k, revoked, &act, abandon)
 }
 
-// listInvalidated adds to act the credentials that stop working without the old key. It refuses the action if a user has no other credential.
+// listInvalidated adds to act the credentials that stop working without the old key. Unless abandon is set, it refuses the
+// action if a user has no other credential, or if the records are incomplete and have no credential from the new key.
 func listInvalidated(s *space.Space, k *keyRotation, revoked jwt.RevocationList, act *provision.Action, abandon bool) error {
 	withConnected := !abandon // also ask the servers for the users who are connected
 	records, err := credentialsOf(s, k.account, withConnected)
@@ -89,20 +90,20 @@ func listInvalidated(s *space.Space, k *keyRotation, revoked jwt.RevocationList,
 	if err != nil {
 		return err
 	}
-	h := classifyCredentials(s.Contract, records, revoked, k.rotation)
-	for _, i := range h.replaced {
+	classes := classifyCredentials(s.Contract, records, revoked, k.rotation)
+	for _, i := range classes.replaced {
 		act.Diff = append(act.Diff, "invalidates "+minted.Describe(i)+" whose user has a credential from the new key")
 	}
-	for _, i := range h.unreplaced {
+	for _, i := range classes.unreplaced {
 		act.Diff = append(act.Diff, "invalidates "+minted.Describe(i)+" whose user has no other credential")
 	}
 	switch {
-	case abandon:
-	case len(h.unreplaced) > 0:
+	case abandon: // the administrator gives up these credentials, so nothing is refused
+	case len(classes.unreplaced) > 0:
 		act.Action = provision.Refuse
 		act.Reason = fmt.Sprintf("%s is signed by the old key, and its user has no other credential (%d in all): mint it again, revoke it, "+
-			"wait until it expires, or give it up with --abandon", minted.Describe(h.unreplaced[0]), len(h.unreplaced))
-	case h.newCount == 0 && !complete:
+			"wait until it expires, or give it up with --abandon", minted.Describe(classes.unreplaced[0]), len(classes.unreplaced))
+	case classes.newCount == 0 && !complete:
 		act.Action = provision.Refuse
 		act.Reason = "no credential is known to be minted with the new key, and older ones may not be on record: " +
 			"mint the credentials that you need again, or run this with --abandon"

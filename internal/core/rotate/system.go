@@ -42,7 +42,7 @@ func System(s *space.Space) (*space.Change, error) {
 }
 
 // nextSystemProfiles returns the system profiles to mint: the profiles of this space's contract, and the profiles in old that only another space's
-// contract declares. All spaces share creds/, and the other space's authority plane would stop without its credentials.
+// contract declares. All spaces share creds/, and the other space's services would stop without their credentials.
 func nextSystemProfiles(s *space.Space, old []string) (map[string]credential.Order, error) {
 	next := space.SystemProfiles(s.Contract, s.Topology, s.Name)
 	missing := func(name string) bool { return next[name].Profile == nil }

@@ -66,7 +66,7 @@ func (r *Resident) input(values map[string]any) compile.Input {
 	return in
 }
 
-// Holders returns the object that provisions and removes the users of a lifecycle.
+// Holders returns the object that creates and deletes the records and durables of one kind of user, such as [record.Principal].
 func (r *Resident) Holders(lifecycle string) provision.Holders {
 	s := r.loaded()
 	target := s.ForProvision()

@@ -20,11 +20,11 @@ import (
 const noExtraHint = ""
 
 // Fit runs the doctor's checks that must pass before minting. unfit describes the first check that a server fails. unsure says why a server could
-// not be checked.
+// not be checked. If the request skips the doctor, Fit only logs that.
 func (r *Resident) Fit(ctx context.Context, req space.FitRequest) (unfit, unsure error) {
 	if req.SkipDoctor != "" {
 		skipped, _ := r.dialer(ctx).AskDoctor(req, nil) // cannot fail when the doctor is skipped
-		return nil, skipped.Record()                    // logs that the doctor was skipped
+		return nil, skipped.Record()
 	}
 	floors, err := space.FloorsFor(r.Dir.Path(), r.Contract, r.Topology) // what the contract requires of a server
 	if err != nil {
@@ -41,11 +41,13 @@ func (r *Resident) Fit(ctx context.Context, req space.FitRequest) (unfit, unsure
 	}
 	for _, c := range answers.Judge(floors).Checks {
 		problem := fmt.Errorf("%s %s on %s: %s (expected: %s)", c.ID, c.Title, *cmp.Or(c.Server, new("the cluster")), c.Got, c.Want)
+		required := slices.Contains(space.GateChecks, c.ID)
+		aboutMissingServers := c.ID == space.GateChecks[0]
 		switch {
-		case c.Status == doctor.Pass || !slices.Contains(space.GateChecks, c.ID): // passed, or not required for minting
-		case c.Status == doctor.Fail && c.ID != space.GateChecks[0]: // the first check fails if a server is missing, which counts as unsure
+		case c.Status == doctor.Pass || !required: // no obstacle to minting
+		case c.Status == doctor.Fail && !aboutMissingServers:
 			unfit = cmp.Or(unfit, problem)
-		default:
+		default: // a server is missing, or the check has neither passed nor failed
 			unsure = cmp.Or(unsure, problem)
 		}
 	}

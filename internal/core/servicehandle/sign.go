@@ -32,7 +32,9 @@ type Duty struct {
 // PlaneMark tags a credential that the plane signs for its own use, if people can have credentials of the same profile.
 const PlaneMark = "cotalctl.plane:yes"
 
-// sign signs the credential that d describes, for the user with the given public key. If key is "", it generates a new user.
+const newUser = "" // as the key of [Resident.sign]: generate a user
+
+// sign signs the credential that d describes, for the user with the given public key.
 func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credential, *mint.Issuer, error) {
 	p, err := record.FindProfile(r.Contract, d.Profile)
 	if err != nil {
@@ -43,7 +45,7 @@ func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credenti
 		return nil, nil, err
 	}
 	o := credential.Order{Contract: r.Contract, Topology: r.Topology, Profile: p, Input: r.input(d.Values), TTL: d.TTL, Key: key, Marks: d.Marks}
-	if key == "" {
+	if key == newUser {
 		if o.Seed, o.Key, err = r.env.Minter().NewUserKey(); err != nil {
 			return nil, nil, err
 		}
@@ -56,13 +58,13 @@ func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credenti
 
 // Sign mints a credential without recording it.
 func (r *Resident) Sign(ctx context.Context, d Duty) (*mint.Credential, error) {
-	cred, _, err := r.sign(ctx, d, "")
+	cred, _, err := r.sign(ctx, d, newUser)
 	return cred, err
 }
 
 // Mint mints a credential for a user and records it in the directory.
 func (r *Resident) Mint(ctx context.Context, d Duty) (*minting.Minted, error) {
-	cred, issuer, err := r.sign(ctx, d, "")
+	cred, issuer, err := r.sign(ctx, d, newUser)
 	if err != nil {
 		return nil, err
 	}

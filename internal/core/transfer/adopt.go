@@ -69,7 +69,8 @@ func adoption(s *space.Space, actions []provision.Action, apply func() error) *s
 	})
 }
 
-// adopt raises the revisions last, so that the directory is still superseded after a kill. The servers have dropped removedKeys.
+// adopt records that credentials issued after since may be unknown, replaces or drops the keys that the servers have removed, and pushes the
+// accounts. It raises their revisions last, so that the directory is still superseded after a kill.
 func adopt(s *space.Space, since time.Time, removedKeys []string) error {
 	if err := space.BeginUnrecordedPeriod(s, since); err != nil {
 		return err

@@ -41,7 +41,7 @@ func backupRound(s snapshot.Stream) int {
 	switch {
 	case s.Copies(): // a mirror, or a stream with sources
 		return 0
-	case strings.HasPrefix(s.Name, "KV_"):
+	case strings.HasPrefix(s.Name, "KV_"): // a key-value bucket
 		return 1
 	}
 	return 2
@@ -120,7 +120,7 @@ func takeStreams(s *space.Space, w *backup.Writer) (Inventory, error) {
 	return streams, err
 }
 
-// readBundle reads the space's files after merging in the servers' account JWTs. It also lists the accounts for the manifest.
+// readBundle stores the servers' changes of the accounts in the directory, and then reads the space's files. It also lists the accounts.
 func readBundle(s *space.Space, streams Inventory) (*keydir.Bundle, []backup.Account, error) {
 	all, err := s.Writer().InOrder()
 	if err != nil {
@@ -142,7 +142,8 @@ func readBundle(s *space.Space, streams Inventory) (*keydir.Bundle, []backup.Acc
 	if filepath.IsAbs(b.Info.Contract) { // the contract is outside the space's folder
 		err = addContract(s, b)
 	}
-	if s.Request.Shared { // the stamp tells a later restore where the backup was made
+	// The stamp tells a later restore where the backup was made: in a team's shared copy of the directory (docs/team.md), or in this directory.
+	if s.Request.Shared {
 		keydir.StampShared(b)
 	} else if err == nil {
 		err = keydir.Stamp(s.Dir, s.Name, b)

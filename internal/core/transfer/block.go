@@ -22,7 +22,7 @@ var exportImport = keydir.Passage{Services: []string{snapshot.API, snapshot.Acks
 
 const importPrefix = "shut." // the restore account imports the services under this prefix
 
-// mergeServerChanges merges in the changes that other programs made to an account on the servers. It returns the account and the servers' JWTs.
+// mergeServerChanges stores in the directory what other programs changed in an account on the servers. It returns the account and the servers' JWTs.
 func mergeServerChanges(s *space.Space, a *keydir.Account) (*keydir.Account, []string, error) {
 	s.Writer().DropReadings() // ask the servers again, not the cache
 	serverJWTs, err := s.Servers.JWTsOf(a.Public)

@@ -10,7 +10,8 @@ import (
 
 // SetMigrating sets the migrating mark ([keydir.SpaceInfo.Away]) of a space to why; "" clears it. The caller holds the directory's lock.
 func SetMigrating(env *space.Env, d *keydir.Dir, name, why string) error {
-	return space.WriterOf(env, d, name, 0).Update(env.Context, func(accounts.Locked) error {
+	const defaultTimeout = 0
+	return space.WriterOf(env, d, name, defaultTimeout).Update(env.Context, func(accounts.Locked) error {
 		info, err := d.Space(name)
 		if err != nil {
 			return err

@@ -92,8 +92,8 @@ func (i *importer) plan() (_ *provision.Plan, err error) {
 	return i.steps(), nil
 }
 
-// Prepare makes the directory for a restore, so that stock servers can be started on its configuration. With [space.Under], it joins
-// servers that run already. It restores nothing.
+// Prepare makes the directory for a restore, so that stock servers can be started on its configuration. If the request names an external
+// operator ([space.Under]), [space.Join] puts the directory under that operator, whose servers run already. Prepare restores nothing.
 func Prepare(env *space.Env, req space.Request, r *backup.Reader) error {
 	s, _, err := spaceOfBackup(env, req, r)
 	if err != nil {
@@ -126,9 +126,9 @@ func (i *importer) checkEmbedded() error {
 		"name the servers of a cluster with --server URL[,URL…], or restore with --replicas 1")
 }
 
-// connect finds the broker and runs the doctor. It fails if a server is missing, because every server must block the space's clients.
+// connect finds or starts the broker, and runs the doctor. It fails if a server is missing, because every server must block the space's clients.
 func (i *importer) connect() error {
-	if i.space.Dir == nil {
+	if i.space.Dir == nil { // only a plan for a new directory has none
 		return nil
 	}
 	s, servers := i.space, &i.space.Servers

@@ -95,7 +95,8 @@ func (i *importer) extractContract() (err error) {
 
 // unpack writes the backup's files and blocks the accounts. It blocks new accounts first, since server.conf may preload them once they are written.
 func (i *importer) unpack() error {
-	if i.progress.Before == nil {
+	isNewSpace := i.progress.Before == nil
+	if isNewSpace {
 		for id, claims := range i.claims() {
 			serverJWTs, err := i.space.Servers.JWTsOf(claims.Subject)
 			if err == nil {
@@ -109,7 +110,7 @@ func (i *importer) unpack() error {
 	if err := i.space.Update(func(locked accounts.Locked) error { return locked.Restore(i.Bundle, i.progress) }); err != nil {
 		return err
 	}
-	if i.progress.Before != nil {
+	if !isNewSpace {
 		if err := Block(i.space); err != nil {
 			return err
 		}
@@ -117,7 +118,8 @@ func (i *importer) unpack() error {
 	return i.space.WriteConfig()
 }
 
-// clearStreams deletes the streams that are not restored yet: empty ones, and partial ones from a killed run.
+// clearStreams deletes the streams that are not restored yet: empty ones, and partial ones from a killed run. If a first run finds messages,
+// it undoes the restore and fails.
 func (i *importer) clearStreams() error {
 	if !i.resumed {
 		if err := i.checkEmpty(); errors.Is(err, errHoldsMessages) { // a client published before the account was blocked
@@ -190,7 +192,7 @@ func (i *importer) restoreStreams() error {
 		i.progress.Done = append(i.progress.Done, name)
 		return i.saveProgress(keydir.RestoreStreams)
 	})
-	if err != nil && i.progress.Stage == keydir.RestoreOpening {
+	if err != nil && i.progress.Stage == keydir.RestoreOpening { // clients may have been admitted, so --undo would be refused
 		return exit.Failed(err, "the space stays closed to clients: run the command again to continue")
 	} else if err != nil {
 		return exit.Failed(err, "the space stays closed to clients: run the command again to continue, or abandon the restore with --undo")
@@ -224,7 +226,7 @@ func beginOpening(s *space.Space, progress *keydir.Restoring) error {
 	if err := space.AddPlaneCreds(s); err != nil {
 		return err
 	}
-	if err := space.RestoreAdmin(s); err != nil || progress.Keep {
+	if err := space.RestoreAdmin(s); err != nil || progress.Keep { // if the directory's version wins, it has the policy's keys already
 		return err
 	}
 	system, err := s.SystemKeys()
@@ -277,7 +279,7 @@ func undo(s *space.Space, progress *keydir.Restoring) error {
 			return err
 		}
 	}
-	if progress.Before == nil {
+	if isNewSpace := progress.Before == nil; isNewSpace {
 		return s.Update(func(accounts.Locked) error { return s.Dir.DropUnpacked(s.Name, progress) })
 	}
 	if progress.Before.Away == "" { // the space was not migrating before the restore

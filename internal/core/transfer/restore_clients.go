@@ -21,7 +21,7 @@ func (i *importer) checkClients(found *doctor.Snapshot, streams []snapshot.Strea
 	if !i.space.Servers.External() {
 		return nil
 	}
-	var webSocket, mqtt, leaf bool
+	var webSocket, mqtt, leaf bool // some server has such a listener
 	payload := math.MaxInt
 	for _, answer := range found.Varz.Answers {
 		varz := answer.Data
@@ -50,11 +50,11 @@ func (i *importer) checkPayload(streams []snapshot.Stream, limit int) error {
 	var atRisk []string
 	for _, s := range streams {
 		switch {
-		case !snapshot.NeedsPayload(s) || s.State.Messages == 0: // nothing to check
+		case !snapshot.NeedsPayload(s) || s.State.Messages == 0: // the stream's restore does not depend on max_payload
 		case s.State.Bytes/s.State.Messages > uint64(limit)+overhead: // the average message is too large
 			return exit.Refused(fmt.Errorf("stream %s has messages above the servers' max_payload of %d", s.Name, limit),
 				"raise it to that of the servers that the space comes from")
-		case sourceLimit > limit && s.State.Bytes > uint64(limit):
+		case sourceLimit > limit && s.State.Bytes > uint64(limit): // the source allowed larger messages, and the stream could hold one
 			atRisk = append(atRisk, s.Name)
 		}
 	}

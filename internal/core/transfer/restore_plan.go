@@ -124,10 +124,10 @@ func (i *importer) checkOwners() error {
 		case c.Subject == s.Dir.SystemAccount():
 			return exit.Refused(fmt.Errorf("account %s has the key of the system account", c.Name), "")
 		case at < 0: // the directory has neither the key nor the name
-		case all[at].Public != c.Subject:
+		case all[at].Public != c.Subject: // the same name with another key
 			return exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, the backup's is %s", show.Path(s.Request.Dir), s.Name,
 				all[at].Public, c.Subject), "name another directory with --dir")
-		case all[at].Space != s.Name || all[at].Account != id:
+		case all[at].Space != s.Name || all[at].Account != id: // the same key under another name
 			return exit.Refused(fmt.Errorf("account %s is already in %s as %s", c.Subject, show.Path(s.Request.Dir), all[at].Name),
 				"name another directory with --dir")
 		}
@@ -135,7 +135,8 @@ func (i *importer) checkOwners() error {
 	return nil
 }
 
-// checkSentinel refuses a second callout for logins without a JWT, because a server has only one default_sentinel.
+// checkSentinel refuses a second callout for logins without a JWT, because a server has only one default_sentinel. If the backup's
+// callout will be the first, it prints that the servers need a restart.
 func (i *importer) checkSentinel() error {
 	if callout, _ := keydir.ParseCallout("", i.Bundle.Files[keydir.CalloutFile]); callout.Sentinel == "" {
 		return nil

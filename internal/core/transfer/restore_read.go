@@ -25,8 +25,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/snapshot"
 )
 
-// A backup has a manifest, which describes it, and parts. The part "contents" has the list of streams and the bundle, which is the space's files.
-
 // spaceOfBackup verifies a backup, and returns its space with the backup's contract. The space's directory is not open yet.
 func spaceOfBackup(env *space.Env, req space.Request, r *backup.Reader) (*space.Space, contents, error) {
 	name := r.Manifest.Space
@@ -75,7 +73,8 @@ func readContents(ctx context.Context, r *backup.Reader) (c contents, err error)
 }
 
 // withoutUsedKeys returns an Env whose ssh-agent offers none of the keys that the backup's space has used. An ssh-agent cannot generate keys,
-// so a new key is taken from those on offer, and could otherwise be one that has a role in the space already.
+// so a new key is taken from those on offer, and could otherwise be one that has a role in the space already. It warns if the space had keys in
+// an ssh-agent, but a new directory will not use one.
 func withoutUsedKeys(env *space.Env, dir string, manifest backup.Manifest) (*space.Env, error) {
 	offer := space.AgentOffer(env)
 	agentLeftOut := len(manifest.InAgent) > 0 && offer.Empty()

@@ -72,9 +72,9 @@ func (i *importer) isLost(c *snapshot.Client, want snapshot.Stream, part string)
 		return true, nil
 	case err != nil:
 		return false, err
-	case unfinished:
+	case unfinished: // restore it again, unless a client has added a message
 		return got.State.LastSeq <= lastInBackup, nil
-	case got.State.LastSeq >= lastInBackup:
+	case got.State.LastSeq >= lastInBackup: // it has reached the backup's last message
 		return false, nil
 	case got.State.Messages == 0 || i.progress.Stage < keydir.RestoreOpening: // it is empty, or no client has been admitted yet
 		return true, nil

@@ -53,6 +53,7 @@ func (i *importer) repeatRevocations() error {
 	return keydir.AddKVRevocation(i.space.Dir.Path(), i.space.Name, keydir.KVRevocation{At: began, Kind: keydir.Restored})
 }
 
+// revokeEntries sets the field "state" of key-value entries as their revocations did. It skips the buckets that the backup lacks.
 func (i *importer) revokeEntries(account string, entries []keydir.KVRevocation) error {
 	a, err := i.space.Dir.Account(i.space.Name, account)
 	if err != nil {
@@ -113,6 +114,6 @@ func (i *importer) revokeOrNoteUnrecorded() error {
 	if s.Info.Callout && !s.Info.Plane {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the callout admits nobody until you run cotalctl callout provision, and restart it")
 	}
-	const secretsToo = true
+	const secretsToo = true // also record that the secrets, with which users get credentials from the plane, are revoked
 	return space.EndUnrecordedPeriod(s, secretsToo)
 }

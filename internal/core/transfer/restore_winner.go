@@ -24,7 +24,7 @@ import (
 // Keep set if the directory wins over the backup, and with Partial set if the directory may lack records of credentials.
 //
 // The side that alone has changed the accounts or the policy wins, and resolveConflict decides if both have. If neither has, the backup wins only
-// if it has more records, or if another directory has made it with another policy.
+// if it has more records, or if another directory has made it with another policy. withWinner warns of credentials that the choice affects.
 func (i *importer) withWinner(progress keydir.Restoring) (*keydir.Restoring, error) {
 	now := i.space.Env.Now()
 	lineage, err := keydir.Compare(i.space.Dir, i.space.Name, i.Bundle, now)
@@ -45,23 +45,24 @@ func (i *importer) withWinner(progress keydir.Restoring) (*keydir.Restoring, err
 		progress.Keep = true
 	case backupHasChanges || backupHasMoreRecords:
 		progress.Keep = false
-	default:
+	default: // neither side has changes; lineage.Copy says that another directory has made the backup
 		progress.Keep = samePolicy || !lineage.Copy
 	}
 	switch {
-	case err != nil:
-	case !progress.Keep:
+	case err != nil: // the conflict has no winner, so there is nothing to warn of
+	case !progress.Keep: // the backup wins
 		i.warnOfLostSigningKeys("backup", i.Bundle, lineage.Own)
-	case backupHasChanges || backupHasMoreRecords:
+	case backupHasChanges || backupHasMoreRecords: // the directory wins, although it lacks something of the backup
 		i.warnOfLostSigningKeys("directory", lineage.Own, i.Bundle)
 	}
 	mayBeCopy := i.mayBeMadeElsewhere(lineage)
 	progress.Partial = progress.Partial || backupHasChanges || backupHasMoreRecords || mayBeCopy
-	return &progress, cmp.Or(err, lineage.Own.CheckJoin(i.Bundle, now))
+	return &progress, cmp.Or(err, lineage.Own.CheckJoin(i.Bundle, now)) // CheckJoin fails if the records of the two sides cannot be merged
 }
 
-// mayBeMadeElsewhere reports whether another directory, or a shared state that this run does not use, may have made the backup. If the backup does
-// not say where it was made, only a directory that is known to be a copy assumes so. Any other directory gets a warning.
+// mayBeMadeElsewhere reports whether another directory, or a shared state that this run does not use, may have made the backup. A shared
+// state is a team's directory, kept encrypted in git, S3 or Kubernetes. If the backup does not say where it was made, only a directory that is
+// known to be a copy assumes so. Any other directory gets a warning.
 func (i *importer) mayBeMadeElsewhere(lineage keydir.Lineage) bool {
 	originUnknown := lineage.Unstamped && !i.space.Request.Shared
 	madeElsewhere := lineage.Copy || (lineage.OfShared && !i.space.Request.Shared)
@@ -147,7 +148,7 @@ func (i *importer) warnOfLostSigningKeys(winnerName string, winner, loser *keydi
 
 // withDirectoryContract returns the space with the directory's policy or contract, which has won over the backup's. info is the directory's
 // space.yaml. The returned streams take that contract's max_age where it is longer than the backup's. Otherwise the server would delete messages
-// before any other command could raise max_age.
+// before any other command could raise max_age. If the contracts differ, it prints how to bring the streams up to date.
 func (i *importer) withDirectoryContract(info keydir.SpaceInfo) (record.Loaded, Inventory, error) {
 	env := i.space.Env
 	loaded := i.space.Loaded

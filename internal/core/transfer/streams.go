@@ -156,7 +156,7 @@ func connectJetStream(s *space.Space, a *keydir.Account, wanted access) (*snapsh
 	claims.Expires = now.Add(baseTTL + slowLink*transferTime).Unix()
 	claims.Sub.Allow.Add(connect.OwnInbox(public)+".>", snapshot.Delivery)
 	client := &snapshot.Client{Timeout: retry.Limit(s.Env.Context, s.Request.Timeout)}
-	var key nkeys.KeyPair
+	var key nkeys.KeyPair // signs the user: the temporary account's key, or the account's own signing key
 	if slices.ContainsFunc(serverJWTs, keydir.BlocksConnections) {
 		client.Prefix = importPrefix
 		key, err = pushRestoreAccount(s, a, serverJWTs, wanted, time.Unix(claims.Expires, 0))
@@ -187,20 +187,20 @@ func connectJetStream(s *space.Space, a *keydir.Account, wanted access) (*snapsh
 // pushRestoreAccount pushes a temporary account that imports from the blocked account, and returns the temporary account's key. With
 // [snapshot.Chunks] in wanted.subjects, the blocked account gets room for the streams. With [snapshot.Entries], it exports its key-value subjects.
 func pushRestoreAccount(s *space.Space, blocked *keydir.Account, serverJWTs []string, wanted access, until time.Time) (nkeys.KeyPair, error) {
-	shared := exportImport
+	passage := exportImport
 	if slices.Contains(wanted.subjects, snapshot.Entries) {
-		shared.Services = append(slices.Clip(shared.Services), snapshot.Entries)
-		if err := pushBlocked(s, blocked.JWT, serverJWTs, shared, nil); err != nil {
+		passage.Services = append(slices.Clip(passage.Services), snapshot.Entries)
+		if err := pushBlocked(s, blocked.JWT, serverJWTs, passage, nil); err != nil {
 			return nil, err
 		}
 	}
-	key, err := s.Writer().PushRestoreAccount(s.Env.Context, blocked, shared, importPrefix, until, s.Env.Rand)
+	key, err := s.Writer().PushRestoreAccount(s.Env.Context, blocked, passage, importPrefix, until, s.Env.Rand)
 	if err != nil || !slices.Contains(wanted.subjects, snapshot.Chunks) {
 		return key, s.Servers.WithRemedy(err)
 	}
-	shared.Disk = roomFor(blocked, wanted, contract.LimitDisk)
-	shared.Memory = roomFor(blocked, wanted, contract.LimitMemory)
-	if err := pushBlocked(s, blocked.JWT, serverJWTs, shared, key); err != nil {
+	passage.Disk = roomFor(blocked, wanted, contract.LimitDisk)
+	passage.Memory = roomFor(blocked, wanted, contract.LimitMemory)
+	if err := pushBlocked(s, blocked.JWT, serverJWTs, passage, key); err != nil {
 		key.Wipe()
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func (r *Rollout) planAccounts(edit space.AccountEdit) (*space.AccountPlan, erro
 	if err != nil {
 		return nil, err
 	}
-	if accountPlan, err = accountPlan.CatchUp(s.Servers.PushAndVerify); err != nil { // pushes only recorded state: the plan is unconfirmed
+	if accountPlan, err = accountPlan.CatchUp(s.Servers.PushAndVerify); err != nil { // pushes none of the planned changes
 		return nil, err
 	}
 	for _, acc := range accountPlan.Accounts {
@@ -140,7 +140,7 @@ func (r *Rollout) planScopes(acc space.AccountState, onServers []*jwt.AccountCla
 		}
 	}
 	r.planner.NoteSubscriptions(r.space.Servers.Set.Links(), r.space.AccountLabel(acc.Name), acc.Stored.Claims, scopes)
-	if len(r.space.Servers.Examined()) == 0 {
+	if len(r.space.Servers.Examined()) == 0 { // no server has passed the doctor
 		return nil
 	}
 	return r.planner.NoteConnected(changed, func() ([]keydir.Issued, error) { return space.ConnectedUsers(r.space, acc.Stored) })

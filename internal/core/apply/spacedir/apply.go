@@ -105,8 +105,8 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 	return r, nil
 }
 
-// rehearse plans a first apply before the directory is made, which also uses up a key of the ssh-agent. It reports whether no consent could
-// let that plan run.
+// rehearse plans a first apply without making the directory, because making it may use up a key of the ssh-agent. It reports whether that plan
+// would be refused even with --yes and --force.
 func (t Target) rehearse(req target.Request) (refused bool, err error) {
 	if req.PlanOnly || req.Server != "" {
 		return false, nil
@@ -119,10 +119,11 @@ func (t Target) rehearse(req target.Request) (refused bool, err error) {
 	}
 	defer dryRun.Close()
 	everyConsent := apply.Flags{Yes: true, Consent: apply.Consent{Force: true}}
-	return apply.Decide(dryRun.Plan(), everyConsent).Through == 0, nil
+	const noPhase = 0 // Through is the last phase of the plan that may run
+	return apply.Decide(dryRun.Plan(), everyConsent).Through == noPhase, nil
 }
 
-// openRollout locks the directory, and reads the policy that was last applied. It also returns the accounts that the new policy adds.
+// openRollout locks the directory, sets s.Info, and reads the policy that was last applied. It also returns the accounts that the new policy adds.
 func openRollout(s *space.Space, req target.Request, plan *apply.Plan) (r *Rollout, added []string, err error) {
 	if err := s.OpenDir(); err != nil {
 		return nil, nil, err
@@ -213,12 +214,13 @@ func lastApplied(rec record.Record) (*contract.Contract, error) {
 }
 
 // compareAccounts returns the accounts that the policy adds, and the accounts of the directory that the policy no longer has. It refuses
-// to move the first account, because the directory stores that account by its position and not by its name.
+// to move the first account, because the directory stores that account by its position and not by its name. It notes removals in the plan.
 func compareAccounts(s record.Loaded, old *contract.Contract, plan *apply.Plan) (added, removed []string, err error) {
-	stored, err := s.Dir.AccountIDs(s.Name)
+	stored, err := s.Dir.AccountIDs(s.Name) // the accounts' names, but "" for the first account
 	before := old.Topologies[0].Accounts
 	after := s.Topology.Accounts
-	if slices.Contains(after[1:], before[0]) || slices.Contains(stored, after[0]) {
+	firstChanges := slices.Contains(after[1:], before[0]) || slices.Contains(stored, after[0])
+	if firstChanges {
 		return nil, nil, exit.Refused(fmt.Errorf("account %s was removed or moved in the list, but the first account must stay first", before[0]),
 			"begin the accounts with "+before[0]+"; an account without profiles admits no user")
 	}
@@ -255,7 +257,7 @@ func (r *Rollout) connect() error {
 	return target.InTurn(r.space.Start, r.space.CheckFitness, r.space.Servers.CheckAccess)
 }
 
-// checkConditions adds the directory's warnings to the plan. It refuses a superseded directory before its old user list causes other errors.
+// checkConditions adds the directory's warnings to the plan. It refuses an outdated copy before its old user list causes other errors.
 func (r *Rollout) checkConditions() error {
 	warnings, err := r.space.Conditions(condition.Apply)
 	for _, f := range warnings {
@@ -286,7 +288,7 @@ func (r *Rollout) planStores(stores *target.Stores, withoutStores []string) (rep
 	}
 	r.checkStoreLimits(stores, replicas)
 	r.noteAtLimit(err)
-	// In an urgent plan, Refuse turns err into a line of the plan. If Compare has failed, AssessUnseen judges the change without the stores.
+	// If the plan must run anyway ([apply.Plan.Urgent]), Refuse turns err into a plan line. AssessUnseen judges the change if Compare has failed.
 	return replicas, cmp.Or(stores.Refuse(err), stores.AssessUnseen(r.req.Offline))
 }
 
@@ -329,7 +331,7 @@ func (r *Rollout) writeAccounts() error {
 	if err := s.Update(func(accounts.Locked) error { return s.Dir.RecordRevoked(s.Name, users, revoked, s.Env.Now()) }); err != nil {
 		return err
 	}
-	if len(r.planner.Orders)+len(users)+len(r.planner.Diff) > 0 { // raise the revision, so that other copies of the directory notice the change
+	if len(r.planner.Orders)+len(users)+len(r.planner.Diff) > 0 { // users or policy change: raise the revision, so that other copies notice
 		if err := r.accounts.Revise(); err != nil {
 			return err
 		}
@@ -351,8 +353,9 @@ func (r *Rollout) writeKeys() error {
 	return errors.Join(errs...)
 }
 
-// Conclude adds the servers' names to a plan that was applied or is empty. It fails if a server of the directory was missed, if a
-// consumer delivers more than the policy grants, or if a removed user may have a credential that is not on record.
+// Conclude ends a plan that was applied or is empty. Unless the request is PlanOnly, it pushes the accounts and records the servers. It adds the
+// servers' names to the plan. It fails if a server of the directory was missed, if the callout does not serve the policy, if a consumer delivers
+// more than the policy grants, or if a removed user may have a credential that is not on record.
 func (r *Rollout) Conclude() error {
 	s := r.space
 	if !s.Request.PlanOnly {

@@ -152,7 +152,7 @@ func planCalloutAccounts(s *space.Space, callout *calloutsetup.Operator, plan *c
 func planSentinel(s *space.Space, want calloutsetup.Request, plan *calloutsetup.Plan) error {
 	_, owner, err := s.Dir.DefaultSentinel()
 	switch {
-	case err != nil || !want.MQTT: // nothing to check
+	case err != nil || !want.MQTT: // err is returned below; only MQTT logins need the setting
 	case owner != "" && owner != s.Name:
 		return exit.Refused(fmt.Errorf("MQTT logins need default_sentinel, but a server has only one and space %s uses it", owner),
 			"take the MQTT profiles out of the rules of one space")
@@ -182,7 +182,7 @@ func (r *calloutRollout) Apply() error {
 	return r.callout.Commit(account.Public, key, store, func() error { return target.InTurn(s.WriteRecord, r.writeAdmin, push, s.Servers.Record) })
 }
 
-// Conclude implements [calloutsetup.Rollout].
+// Conclude implements [calloutsetup.Rollout]. Unless the request is PlanOnly, it pushes the accounts. It fails if a server was missed.
 func (r *calloutRollout) Conclude() error {
 	s := r.space
 	if !s.Request.PlanOnly {

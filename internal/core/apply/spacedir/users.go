@@ -42,7 +42,7 @@ func (r *Rollout) planProfiles() (newKeys []nkeys.KeyPair, err error) {
 	return newKeys, err
 }
 
-// readAccounts finds the credentials that are still valid, and drops the scoped keys that a killed run created but did not record.
+// readAccounts gives the planner the accounts and their valid credentials. It plans to drop the scoped keys that a killed run did not record.
 func (r *Rollout) readAccounts() error {
 	s, p := r.space, r.planner
 	if s.Dir == nil {
@@ -92,7 +92,8 @@ func (r *Rollout) dropUnrecordedKey(key string) error {
 			key, apply.Names(minted.HolderNames(signed))), "restore space.yaml from a backup, or give up these credentials with --force")
 	}
 	r.planner.Dropped = append(r.planner.Dropped, key)
-	r.planner.Reissue(signed, true, "space.yaml lacks its signing key")
+	const invalidated = true
+	r.planner.Reissue(signed, invalidated, "space.yaml lacks its signing key")
 	return nil
 }
 
