@@ -37,7 +37,6 @@ type Spec struct {
 	failure  *error // of the Claims callback, which cannot return an error; may be nil
 }
 
-// claimsError returns why the Claims callback has failed.
 func (s Spec) claimsError() error {
 	if s.failure == nil {
 		return nil

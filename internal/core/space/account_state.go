@@ -111,7 +111,6 @@ func (acc AccountState) Action(s record.Loaded) provision.Action {
 	return provision.Action{Kind: provision.KindAccount, Name: s.AccountLabel(acc.Name), Account: acc.Name, Action: action, Diff: diff}
 }
 
-// keyAction returns the line of the account's signing key in a plan.
 func (acc AccountState) keyAction(s record.Loaded) provision.Action {
 	key := provision.Action{Kind: provision.KindKey, Name: s.AccountLabel(acc.Name) + " signing key", Account: acc.Name,
 		Action: provision.None, Diff: []string{}}

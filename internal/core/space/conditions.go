@@ -15,8 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// Facts returns the evidence about the space's conditions, as far as the command has it by now. The space's record is given with the contract
-// that the command asks for, and with its number of replicas if that is lower, so that a condition does not stop the command that ends it.
+// Facts returns what the command knows so far about the space's conditions. In the record that it returns, the requested contract and a lower
+// number of replicas already replace the recorded ones, so that a condition does not stop the command that repairs it.
 func (s *Space) Facts() condition.Facts {
 	v := &s.Servers
 	f := condition.Facts{Dir: s.Dir, Now: s.Env.Now(), PlanOnly: s.Request.PlanOnly, Resumes: s.Request.Away, Reaches: v.reach(),
@@ -157,11 +157,11 @@ func unreached(v *Servers) (missed []string, err error) {
 // nats-server may be in one, so it counts as AsAsked until a connection has shown that it is not.
 func (v *Servers) reach() condition.Reach {
 	switch {
-	case v.Dialer == nil || v.Req.Offline || v.Req.Server != "":
+	case v.Dialer == nil || v.Req.Offline || v.Req.Server != "": // the space is not attached yet, or the user has chosen with a flag
 		return condition.AsAsked
-	case v.own == nil:
+	case v.own == nil: // no broker was running on the directory
 		return condition.Nothing
-	case v.clustered || v.own.Stock && len(v.connected) == 0:
+	case v.clustered || v.own.Stock && len(v.connected) == 0: // it is in a cluster, or may be
 		return condition.AsAsked
 	}
 	return condition.OwnBroker

@@ -34,7 +34,6 @@ func LoginsOf(c *contract.Contract, t *contract.Topology, account string) Logins
 	return l
 }
 
-// with returns l plus the kinds of login that a profile needs.
 func (l Logins) with(p *contract.Profile) Logins {
 	return Logins{l.MQTT || p.Bearer(), l.Leaf || p.Leaf()}
 }

@@ -20,19 +20,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 )
 
-// cutAt returns the time in Unix seconds of the space's cutover (its switch to another contract): now if --cut-from asks for one that is not
-// made yet, and otherwise the recorded time or 0. It refuses a cutover that is not possible. Without one, [wantedSpace.sameContract] decides.
+// cutAt returns the time in Unix seconds of the space's cutover: now if --cut-from asks for a new one, and otherwise the recorded time or 0.
+// It refuses a cutover that is not possible. Without a new cutover, it refuses a change of contract that [wantedSpace.sameContract] forbids.
 func (s wantedSpace) cutAt(old record.Record) (int64, error) {
 	from, cut := s.Request.CutFrom, s.Contract.Cutover
 	switch {
-	case from == "":
+	case from == "": // no cutover is requested
 		return old.CutAt, s.sameContract(old)
 	case cut == nil || cut.From != from:
 		return 0, exit.Refused(fmt.Errorf("contract %s declares no cutover from %s", s.Contract.Name, from),
 			"name the new contract with --contract")
 	case old.CutAt != 0 && !old.Is(from): // the cutover was already made
 		return old.CutAt, s.sameContract(old)
-	case !old.Is(from):
+	case !old.Is(from): // the space has another contract than --cut-from names
 		return 0, exit.Refused(fmt.Errorf("there is no space %s of contract %s", s.Name, from), "check the name, or leave --cut-from out")
 	case len(old.Scoped) > 0:
 		return 0, exit.Refused(fmt.Errorf("scoped key %s of space %s has the permissions of %s", old.Scoped[0].Name, s.Name, from),
@@ -69,7 +69,8 @@ func oldDurables(s *Space, cut *contract.Cutover) ([]provision.Action, error) {
 	if err != nil {
 		return nil, err
 	}
-	declared, err := resources.Declare(old, topology, s.Name, 1)
+	const replicas = 1 // only names and filters are compared
+	declared, err := resources.Declare(old, topology, s.Name, replicas)
 	if err != nil {
 		return nil, err
 	}

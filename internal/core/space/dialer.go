@@ -107,6 +107,7 @@ func (d *Dialer) observe(ctx context.Context, account string, requests ...string
 	return d.login(ctx, cred)
 }
 
+// login connects with cred. It refuses a server that the doctor has not examined, or that is older than the contract allows.
 func (d *Dialer) login(ctx context.Context, cred *mint.Credential) (*provision.Conn, error) {
 	opts, err := connect.User(cred)
 	if err != nil {
@@ -193,8 +194,8 @@ func (d *Dialer) Dial(connectBytes int, opts ...nats.Option) (*nats.Conn, error)
 	return nc, nil
 }
 
-// checkExamined refuses a server that the doctor has not examined. One of several URLs may lead to another broker, and a restarted server
-// may have other settings.
+// checkExamined adds nc's server to the connected servers, and refuses it if the doctor has run without examining it. One of several URLs may
+// lead to another broker, and a restarted server may have other settings.
 func (d *Dialer) checkExamined(nc *nats.Conn) error {
 	id := nc.ConnectedServerId()
 	if d.connected == nil {

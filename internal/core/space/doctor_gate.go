@@ -52,8 +52,8 @@ var GateChecks = []string{"D001", "D002", "D003", "D004", payloadCheck, "D006", 
 // storeChecks must not fail before a new user is minted. They look only at the space's own accounts.
 var storeChecks = []string{"D032", "D060"}
 
-// Fit runs the doctor, once per [Batch], and fails unless every server passes the required checks. It writes nothing. accountKeys maps the names of
-// the accounts whose streams must be healthy too to their public keys, and may be nil.
+// Fit runs the doctor, once per [Batch], and fails unless every server passes the required checks. Afterwards, d connects only to
+// the servers that passed. accountKeys has the public keys, by name, of the accounts whose streams must be healthy too; it may be nil.
 func (d *Dialer) Fit(r FitRequest, accountKeys map[string]string) (*Fitness, error) {
 	var results *memo[[3]any, *Fitness] // outside a batch it stays nil, and caches nothing
 	if b := d.Env.batch; b != nil {
@@ -90,7 +90,8 @@ func (f *Fitness) refuseUnhealthy(accountKeys map[string]string) error {
 		"fix that, or skip the checks with --skip-doctor REASON, which is logged; a renewal with --key is not stopped")
 }
 
-// AskDoctor is like [Dialer.Fit], but it ignores the batch's cache, and only collects the streams' health without judging it.
+// AskDoctor does the work of [Dialer.Fit] without the batch's cache, and collects the streams' health without judging it. It fails if a server
+// is too old, has a wrong clock or does not pass a required check. It may renew the system credentials in order to log in.
 func (d *Dialer) AskDoctor(r FitRequest, accountKeys map[string]string) (*Fitness, error) {
 	f := &Fitness{dialer: d, entry: keydir.LogEntry{Command: r.Command, Server: LoggedURLs(d.url)}}
 	if r.SkipDoctor != "" {
@@ -143,7 +144,7 @@ func (s *Space) CheckFitness() (err error) {
 	isEmbedded := s.Servers.Broker != nil
 	isApply := s.Servers.kind == condition.Apply
 	switch {
-	case r == nil:
+	case r == nil: // the command does not ask for the doctor
 		return nil
 	case isEmbedded && (r.Servers > 1 || len(r.Cluster) > 0):
 		return exit.Usage(fmt.Errorf("--servers and --cluster need running servers, but no server runs on %s", show.Path(s.Request.Dir)),
@@ -159,7 +160,7 @@ func (s *Space) CheckFitness() (err error) {
 	if lacksDoctorRole && s.Request.Server == "" && r.SkipDoctor == "" {
 		return nil // the broker runs on the directory, and the contract has no credential to check it with
 	}
-	s.Servers.Fitness, err = s.Servers.Fit(*r, nil)
+	s.Servers.Fitness, err = s.Servers.Fit(*r, nil) // nil: the health of the streams is not checked
 	return err
 }
 
@@ -255,9 +256,11 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 		}
 	}
 	code := gate.ExitCode()
+	allPassed := code == exit.CodeClean
+	someFailed := code == exit.CodeFindings // if neither is true, a check could not run
 	total := len(gate.Checks)
 	countsServers := func(c doctor.Result) bool { return c.ID == GateChecks[0] } // D001: all servers have answered
-	if code == exit.CodeClean && !slices.ContainsFunc(gate.Checks, countsServers) {
+	if allPassed && !slices.ContainsFunc(gate.Checks, countsServers) {
 		return exit.Failed(errors.New("cannot tell whether the servers meet the requirements: no check counted them"), "")
 	}
 	gate.Checks = slices.DeleteFunc(gate.Checks, func(c doctor.Result) bool { return c.Status == doctor.Pass })
@@ -265,17 +268,16 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 		return err
 	}
 	const hint = "cotalctl doctor shows the same results; fix them, or skip the checks with --skip-doctor REASON, which is logged"
-	switch n := gate.Count(doctor.Fail); code {
-	case exit.CodeClean:
+	switch n := gate.Count(doctor.Fail); {
+	case allPassed:
 		return nil
-	case exit.CodeFindings:
+	case someFailed:
 		return exit.Refused(fmt.Errorf("the servers do not meet the requirements: %d of %d checks failed, and nothing was written", n, total), hint)
 	}
 	return exit.Failed(fmt.Errorf("cannot tell whether the servers meet the requirements: %d of %d checks could not run, and nothing was written",
 		gate.Count(doctor.Skip), total), hint)
 }
 
-// printChecks prints a report's checks under a title, if the report has any checks.
 func (e *Env) printChecks(r doctor.Report, title string) error {
 	if len(r.Checks) == 0 {
 		return nil
@@ -299,7 +301,7 @@ const (
 	maxLoggedURLs     = 1024
 )
 
-// notePassed fills the log entry from a report.
+// notePassed sets f's log entry to say that the servers of a report have passed. It does not write the entry.
 func (f *Fitness) notePassed(report *doctor.Report) {
 	f.entry.Event, f.entry.Servers = keydir.LogDoctorPassed, len(report.Servers)
 	f.entry.Floors = &keydir.LogFloors{Version: f.floors.Version, ControlLine: f.floors.ControlLine, Payload: f.floors.Payload}

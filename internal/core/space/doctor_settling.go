@@ -79,15 +79,15 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 			}
 		}
 	}
+	const quickPoll, fullRound = true, false
 	// gather waits out its timeout for a request that was lost to a late server or an election. So first poll with a short timeout.
 	if o.Timeout > shortTimeout && jsapi.Clustered(nc) {
-		const quickPoll = true
 		brief := doctor.Options{Timeout: shortTimeout, Servers: o.Servers, Accounts: o.Accounts, TLS: o.TLS, Dial: o.Dial, Now: o.Now}
 		if _, err := repeat(brief, quickPoll); err != nil {
 			return nil, err
 		}
 	}
-	return repeat(o, false)
+	return repeat(o, fullRound)
 }
 
 // clusterState says whether a JetStream cluster is still forming, so that waiting can help.
@@ -104,7 +104,7 @@ const routeTime = 3 * time.Second
 
 // stateOf reads the state from a snapshot. stated is the number of servers that the user expects, or 0.
 func stateOf(s *doctor.Snapshot, stated int) clusterState {
-	metaMembers, size, leaderless := 0, 0, false
+	metaMembers, size, leaderless := 0, 0, false // of JetStream's meta group; size is the largest that a member reports
 	var answered []*census.Server
 	justStarted := false
 	for _, a := range s.Varz.Answers {

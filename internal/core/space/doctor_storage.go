@@ -42,7 +42,7 @@ func judgeStorage(results []doctor.Result, floors doctor.Floors, contractName st
 	for _, r := range results {
 		aboutStorage := r.ID == payloadCheck || r.ID == syncCheck
 		switch {
-		case !aboutStorage || r.Server == nil:
+		case !aboutStorage || r.Server == nil: // skip other checks, and results that name no server
 		case r.Status == doctor.Pass:
 			unanswered[r.ID] = false
 		case r.Status == doctor.Fail:

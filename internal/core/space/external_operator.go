@@ -69,11 +69,11 @@ type systemJWTs struct {
 func Join(s *Space) ([]provision.Action, error) {
 	req := s.Request
 	made, err := record.OpenIfMade(req.Dir)
-	mayRejoin := made != nil && made.Guest() && req.Creds != "" && req.Server != ""
+	mayRejoin := made != nil && made.Guest() && req.Creds != "" && req.Server != "" // with a system user, a guest can replace its system key
 	switch {
 	case err != nil:
 		return nil, err
-	case req.operator == nil && !mayRejoin:
+	case req.operator == nil && !mayRejoin: // the usual case: there is nothing to join
 		return nil, CheckDirMade(req)
 	case made != nil && !made.Guest():
 		return nil, exit.Refused(fmt.Errorf("%s has an operator of its own", show.Path(req.Dir)), "name a new directory with --dir")
@@ -227,7 +227,7 @@ func (j joining) signerOf(op *jwt.OperatorClaims) (nkeys.KeyPair, error) {
 		return nil, exit.Refused(fmt.Errorf("the server does not trust %s, the key that signs the accounts of %s",
 			j.made.SignerKey(), show.Path(j.space.Request.Dir)),
 			"name the servers that do; if their operator has retired the key, give the directory another with --operator or --operator-key")
-	case trusted && !given.KeyIsNamed:
+	case trusted && !given.KeyIsNamed: // the directory keeps its signer
 		return j.made.OperatorSigner() // the key pair of SignerKey
 	}
 	return given.Key(op, keys)
@@ -264,7 +264,7 @@ func (j joining) replaceSigner(op trustedOperator, system systemJWTs) ([]provisi
 			serverJWTs = append(serverJWTs, versions.All()...)
 		}
 		resign := func(r accounts.Locked) error { return r.Resign(op.token, op.signer, serverJWTs) }
-		return WriterOf(env, d, "", req.Timeout).Update(env.Context, resign)
+		return WriterOf(env, d, noSpace, req.Timeout).Update(env.Context, resign)
 	})
 }
 
@@ -365,7 +365,7 @@ func (j joining) writeDirectory(operator keydir.ExternalOperator) error {
 	s := j.space
 	if j.made != nil {
 		return Edit(s.Env, s.Request.Dir, s.Request.Timeout, func(d *keydir.Dir) error {
-			return WriterOf(s.Env, d, "", s.Request.Timeout).Update(s.Env.Context, func(accounts.Locked) error {
+			return WriterOf(s.Env, d, noSpace, s.Request.Timeout).Update(s.Env.Context, func(accounts.Locked) error {
 				return keydir.Rejoin(d, operator, s.Env.Now(), s.Env.Rand)
 			})
 		})
@@ -386,7 +386,7 @@ func (j joining) catchUpNscStore(op trustedOperator, system systemJWTs) error {
 	key := j.made.GuestKey()
 	replacedKey := j.made.FormerGuestKey()
 	return j.editNscStoreIfLacking(key, func(token string) (string, error) {
-		if dateOf(token) >= dateOf(system.newest) {
+		if issuedAt(token) >= issuedAt(system.newest) {
 			fmt.Fprintf(env.Notes, "cotalctl: warning: the store's system account lacks the directory's key %s; "+
 				"after you push it, run this again\n", key)
 			return token, nil
@@ -411,7 +411,7 @@ func (j joining) editNscStoreIfLacking(key string, edit func(token string) (stri
 	})
 }
 
-func dateOf(token string) int64 {
+func issuedAt(token string) int64 {
 	var claims jwt.ClaimsData
 	_ = keydir.Payload(token, &claims) // it was decoded before
 	return claims.IssuedAt

@@ -70,7 +70,7 @@ func Host(env *Env, d *keydir.Dir, lenient bool) (*Hosted, error) {
 
 // applyWaiting writes the pending revocations into the accounts, because a server starts with the accounts as the directory has them.
 func applyWaiting(env *Env, d *keydir.Dir, name string) error {
-	if err := WriterOf(env, d, name, 0).ApplyWaiting(env.Context); err != nil {
+	if err := WriterOf(env, d, name, 0).ApplyWaiting(env.Context); err != nil { // no timeout, because no server is asked
 		return exit.Failed(fmt.Errorf("a revocation waits in space %s, and cannot be written into its accounts: %w", name, err),
 			"run cotalctl provision space "+name+", and then this again")
 	}

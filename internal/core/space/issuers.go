@@ -10,9 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// verifyIssuers waits until the space's issuers use the provisioned contract, and fails if one still has an older contract. The issuers are
-// the services that make credentials: the auth callout and the plane. It unlocks the directory, so that a plane can load the contract.
-// replaced is the contract before this run, or nil.
+// verifyIssuers waits until the space's issuers use the provisioned contract, and fails if one still has an older contract. It unlocks the
+// directory, so that a plane can load the contract. replaced is the contract before this run, or nil.
 func verifyIssuers(s *Space, replaced *contract.Contract) error {
 	if !s.Info.Callout || !s.Servers.External() {
 		return nil

@@ -22,7 +22,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/record"
 )
 
-// lockOptions say how a directory is locked.
 type lockOptions struct {
 	wait  time.Duration // the longest wait for the lock; a hung command must not block others forever
 	pause bool          // keep the directory's temporary files, which a mint may be writing

@@ -37,7 +37,7 @@ func LacksAdmin(s *Space) (bool, error) {
 	return err == nil && !s.Dir.SystemAhead(serverJWTs), err // no key can be added if the servers have changes that cannot be merged
 }
 
-// RestoreAdmin makes the admin key for a restored callout, because a backup does not contain the system account.
+// RestoreAdmin makes a missing admin key for a restored callout and pushes the system account, because a backup does not contain the system account.
 func RestoreAdmin(s *Space) error {
 	if !s.Info.Callout || !s.Contract.Policy {
 		return nil

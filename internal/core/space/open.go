@@ -21,14 +21,14 @@ type Purpose int
 const (
 	ToEdit      Purpose = iota // change the durables or the scoped keys of a space that was provisioned before
 	ToProvision                // provision a space, and make the directory too if it is missing
-	ToAdopt
+	ToAdopt                    // make an outdated copy of the directory the current one
 	ToBackUp
 	ToRevoke
 	ToRotate
 	ToReplaceSystem
 	ToMove // a broker must run, and all its servers must answer
 	ToUndoRestore
-	toInspect
+	toInspect // only read from the brokers, for the doctor
 	ToSetUpCallout
 	ToApply
 	ToRestore
@@ -93,7 +93,7 @@ func Open(env *Env, req Request, p Purpose) (*Space, error) {
 		steps = []func() error{brokerRuns, s.loadRecorded, s.Start, v.CheckAccess, v.LinkAll, v.CheckAllReached, conditions}
 	case toInspect: // the doctor lists the conditions itself
 		steps = []func() error{s.loadRecorded, s.Start}
-	default:
+	default: // ToEdit and ToBackUp
 		steps = []func() error{s.loadRecorded, s.Start, s.CheckFitness, conditions}
 	}
 	if err := target.InTurn(steps...); err != nil {

@@ -56,7 +56,6 @@ func Provision(s *Space) (*Change, error) {
 	}
 	change := s.AccountChange(plan, func() error { return applyProvision(s, plan, accountPlan, systemEdit) })
 	change.Assessed = assessed
-	// Lagging is called once the contract is provisioned. It fails if the callout, the plane or a consumer does not follow that contract.
 	change.Lagging = func() error { return cmp.Or(verifyIssuers(s, oldContract), verifyConsumers(assessed)) }
 	return change, nil
 }

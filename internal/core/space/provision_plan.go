@@ -30,8 +30,7 @@ func checkScopedKeys(s *Space) error {
 	return nil
 }
 
-// accountActions checks the scoped keys, and returns the first lines of the plan: each account with its signing key. In a cutover (the
-// switch of a space to another contract), a line with the action "refuse" comes first for each old durable that is in the way.
+// accountActions checks the scoped keys, and returns the first lines of the plan: a cutover's refusals, then each account and its signing key.
 func accountActions(s *Space, accountPlan *AccountPlan) ([]provision.Action, error) {
 	if err := checkScopedKeys(s); err != nil {
 		return nil, err

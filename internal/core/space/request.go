@@ -32,7 +32,7 @@ type Request struct {
 	Unread   bool              // continue even if the contract fails to load
 	Patient  bool              // wait for a cluster that is forming, whatever the purpose
 	Shared   bool              // the directory is a shared state, so the path of its contract may be that of another machine
-	Detached bool              // a run elsewhere may be changing the shared state: only push, and store a revocation beside the records
+	Detached bool              // the run must leave the shared state as it is: it only pushes, and stores a pending revocation
 	Away     bool              // continue even if the space is migrating: moved, being moved or being restored
 
 	// Deprecated: the [Purpose] decides this.

@@ -72,7 +72,7 @@ func checkScoped(s record.Loaded, k keydir.ScopedKey, pos map[string]problem.Pos
 	return credential.CheckTemplate(s.Contract, s.Topology, t, jwtplan.Fixed(k, s.Name, pos))
 }
 
-// planScopedKey plans to store next. It keeps the key pair of an existing key of that name, unless its seed is lost.
+// planScopedKey puts next into s.Info, and plans to store it. It keeps the key pair of an existing key of that name, unless its seed is lost.
 func planScopedKey(s *Space, next keydir.ScopedKey) (*Change, error) {
 	old, exists := s.Info.ScopedKey(next.Name)
 	if exists && (old.Profile != next.Profile || old.Account != next.Account) {
@@ -155,7 +155,7 @@ func DeprovisionScoped(s *Space, name string) (*Change, error) {
 	if err := s.Check(condition.Keys); err != nil {
 		return nil, err
 	}
-	s.Info = s.Info.WithScoped(name, nil)
+	s.Info = s.Info.WithScoped(name, nil) // nil removes the key
 	edit := AccountEdit{Dropped: []string{k.Key}, Keep: true}
 	return planScopedEdit(s, edit, k, provision.Delete, func() error { return s.Dir.DropSigningKey(k.Key) })
 }

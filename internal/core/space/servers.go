@@ -131,7 +131,6 @@ func (v *Servers) connectSystem() (err error) {
 	return err
 }
 
-// connectDoctor connects in the doctor role.
 func (v *Servers) connectDoctor() error {
 	err := record.RequireRole(v.contract, contract.RoleDoctor)
 	if err == nil && v.Primary.Doctor == nil {
@@ -183,7 +182,7 @@ func (v *Servers) Reached() []string {
 	switch {
 	case !v.External() || v.Dialer == nil:
 		return nil
-	case len(v.Result.Servers) > 0:
+	case len(v.Result.Servers) > 0: // the command has pushed accounts
 		return v.Result.Servers
 	case v.Set != nil:
 		return sorted.Set(sorted.Values(v.Set.Names()))

@@ -30,9 +30,9 @@ import (
 // accepted, and leaves v.Set nil, only if the command does not need all servers, and the doctor is skipped or has no role in the contract.
 func (v *Servers) link() error {
 	switch {
-	case v.writer.Links != nil || v.NoServer:
+	case v.writer.Links != nil || v.NoServer: // it is linked already, or there is nothing to link to
 		return nil
-	case v.Broker != nil:
+	case v.Broker != nil: // an embedded broker needs no connection
 		v.writer.Links = []*accounts.Link{{Local: v.Broker}}
 		return nil
 	}
@@ -49,7 +49,7 @@ func (v *Servers) link() error {
 	lacksDoctorRole := record.RequireRole(v.contract, contract.RoleDoctor) != nil
 	mayStayUncounted := doctorSkipped || lacksDoctorRole
 	switch {
-	case err == nil:
+	case err == nil: // the servers are counted
 		if err := v.checkCounted(&v.Primary); err != nil {
 			return err
 		}
@@ -195,7 +195,8 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 	return v.Set.Complete(v.Env.Context, o)
 }
 
-// CheckAllReached returns why some server may lack the accounts, or nil if every server is accounted for.
+// CheckAllReached links all brokers, and returns why some server may lack the accounts, or nil if every server is accounted for. If one is
+// missing, it also stores the expected servers in the directory.
 func (v *Servers) CheckAllReached() error {
 	if v.Set == nil {
 		return v.Result.Lost
@@ -235,7 +236,7 @@ func (s *Space) MissedServers() error {
 }
 
 // OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It returns a line for each account that was not
-// pushed to them, and the findings about their issuers (the auth callout and the plane). err says which servers could not be asked, or is
+// pushed to them, and the findings about their issuers. err says which servers could not be asked, or is
 // [ErrPinned]. linked says whether the named broker has leaf nodes, a hub or gateways.
 func OthersBehind(env *Env, req Request, linked bool) (lines []string, issuers []issuer.Finding, err error) {
 	d, err := keydir.OpenRecords(req.Dir)

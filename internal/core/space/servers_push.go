@@ -37,7 +37,8 @@ func (v *Servers) PushAndVerify() error {
 	return v.Result.Superseded
 }
 
-// PushToLinked pushes the accounts to the servers that are linked so far, and verifies that these servers enforce them.
+// PushToLinked pushes the accounts to the servers that are linked so far, and verifies that these servers enforce them. It then updates the
+// accounts' copies in an external operator's nsc stores, and the space's flags that say "superseded" and "not pushed".
 func (v *Servers) PushToLinked() (err error) {
 	if v.Result, err = v.writer.PushAndVerify(v.Env.Context); err != nil {
 		return v.WithRemedy(err)
@@ -78,8 +79,8 @@ func (v *Servers) WithRemedy(err error) error {
 	return err
 }
 
-// WriteConfig updates server.conf. It only raises limits, so it need not load the other spaces' contracts. That would be slow with many
-// spaces, and would fail if a contract has moved.
+// WriteConfig updates server.conf, and the outdated paths in a directory that was copied or moved. It only raises limits, so it need not load
+// the other spaces' contracts. That would be slow with many spaces, and would fail if a contract has moved.
 func (s *Space) WriteConfig() error {
 	if err := s.copyOf().Rewrite(); err != nil {
 		return err

@@ -112,7 +112,7 @@ func (v *Servers) NoteSilent() error {
 // RememberServers adds the servers that have answered a roll call to those that the directory expects from now on. It is for a command that
 // has not opened a [Space].
 func RememberServers(env *Env, d *keydir.Dir, expected census.Roll) error {
-	return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Locked) error {
+	return WriterOf(env, d, noSpace, recordWait).Update(env.Context, func(accounts.Locked) error {
 		return keydir.EditKnown(d, func(k *keydir.Known) {
 			expected.Memory = k.Memory
 			k.Memory = expected.Remembered()
@@ -126,7 +126,7 @@ const recordWait = 2 * time.Second
 // RecordConfig records that a configuration was printed for a server with the given listen address and store.
 func RecordConfig(env *Env, dir, address, store string) error {
 	return Edit(env, dir, recordWait, func(d *keydir.Dir) error {
-		return WriterOf(env, d, "", recordWait).Update(env.Context, func(accounts.Locked) error {
+		return WriterOf(env, d, noSpace, recordWait).Update(env.Context, func(accounts.Locked) error {
 			return d.RecordServers(keydir.Server{Address: address, By: keydir.ByConfig, Store: store})
 		})
 	})
@@ -149,7 +149,7 @@ func Forget(env *Env, dir, name string, ownLogins bool) (removed []string, err e
 			k.Gone = gone // forget may have recorded the name as a cluster that is gone; undo that, because it names leaf nodes
 		}
 	}
-	err = WriterOf(env, d, "", 0).Update(env.Context, func(accounts.Locked) error { return keydir.EditKnown(d, edit) })
+	err = WriterOf(env, d, noSpace, 0).Update(env.Context, func(accounts.Locked) error { return keydir.EditKnown(d, edit) })
 	return removed, err
 }
 

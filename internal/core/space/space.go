@@ -53,7 +53,7 @@ func (s *Space) newSigningKey() (key nkeys.KeyPair, public string, err error) {
 	return key, public, err
 }
 
-// Close closes the connections, stops the embedded broker and unlocks the directory.
+// Close closes the connections, stops the embedded broker, warns of unrepaired conditions, unlocks the directory and wipes the new keys.
 func (s *Space) Close() {
 	if s.session != nil {
 		s.session.Close()

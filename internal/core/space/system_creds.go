@@ -25,7 +25,7 @@ var RoleSubjects = map[string][]string{
 	contract.RoleDoctor:     {"$SYS.REQ.SERVER.PING.VARZ", "$SYS.REQ.SERVER.PING.STATSZ"},
 }
 
-// noSpace is the space name with which package keydir finds the system credentials, the files of creds/.
+// noSpace stands for a space's name where the directory as a whole is meant: its system account, its files of creds/ or its servers.
 const noSpace = ""
 
 // SystemCreds returns the path of the system credential for a role. The files in creds/ may come from another contract with other profile
@@ -42,7 +42,6 @@ func SystemCreds(d *keydir.Dir, c *contract.Contract, role string) (string, erro
 	return d.Creds(noSpace, name)
 }
 
-// credsForRole returns the name of a system credential that has a role's permissions.
 func credsForRole(d *keydir.Dir, role string) (string, error) {
 	name, err := credsForSubjects(d, RoleSubjects[role])
 	if name == "" && err == nil {

@@ -71,7 +71,7 @@ func (e *SystemEdit) Check() error {
 	return nil
 }
 
-// Store writes the keys of the edit to the directory, unless the directory has them already.
+// Store writes the edit's seeds, the system account and server.conf, unless the directory has these keys already. It pushes nothing.
 func (e *SystemEdit) Store() error {
 	s := e.space
 	prefix := record.SystemRole(s.Name, "")

@@ -49,7 +49,7 @@ const (
 // needs an expired credential reports its own error.
 func RenewSystem(env *Env, req Request) { renewal{env: env, req: req}.ifDue() }
 
-// AdmitSystemUser adds the key that has signed a system user to the system account, until that user expires.
+// AdmitSystemUser forces a renewal that adds the key which has signed user to the system account. Once user has expired, a renewal removes it.
 func AdmitSystemUser(env *Env, req Request, user *jwt.UserClaims) error {
 	return renewal{env: env, req: req, admits: user}.run(forced)
 }
@@ -77,7 +77,7 @@ func RenewDoctor(env *Env, req Request, ct *contract.Contract) {
 	}
 }
 
-// grantsHealth reports whether the contract grants HEALTHZ to a profile.
+// grantsHealth reports whether the contract grants HEALTHZ to a profile. It compiles the permissions of a sample user in a sample space.
 func grantsHealth(ct *contract.Contract, p *contract.Profile) bool {
 	t, _ := ct.Topology("") // the default topology
 	anySpace := compile.SampleText(ct.Grammars[compile.SpaceParam], 0)
@@ -95,7 +95,7 @@ const renewalInterval, renewalRetry = 10 * time.Minute, 15 * time.Second
 
 // KeepSystem calls [RenewSystem] now, and then in the background until stop is called. broker is nil unless it runs in this process.
 func KeepSystem(env *Env, req Request, broker *embedded.Server) (stop func()) {
-	own, warned := *env, ""
+	own, warned := *env, "" // warned is the last failure that was printed, so that it is not repeated
 	ctx, cancel := context.WithCancel(env.Context)
 	own.Context = ctx
 	attempt := func() time.Duration {
@@ -138,8 +138,8 @@ func (r renewal) run(force bool) (err error) {
 			return err
 		}
 	}
-	credsDue, rescueDue := r.due(d)
-	canStoreRescue := !r.req.Detached // a detached run does not save its changes of a shared state
+	credsDue, rescueDue := r.prepare(d)
+	canStoreRescue := !r.req.Detached // a detached run saves no files, so a new rescue credential would be lost
 	needed := force || credsDue || rescueDue && canStoreRescue
 	if r.req.PlanOnly || !needed {
 		return nil
@@ -148,7 +148,7 @@ func (r renewal) run(force bool) (err error) {
 		err = r.underLock(d, force)
 	} else {
 		wait := r.req.Timeout
-		if r.noWait { // the lock's holder has renewed them
+		if r.noWait {
 			wait = 0
 		}
 		err = Edit(r.env, d.Path(), wait, func(d *keydir.Dir) error { return r.underLock(d, force) })
@@ -158,24 +158,24 @@ func (r renewal) run(force bool) (err error) {
 		return err
 	case !credsDue: // some resolvers accept no pushes, and the rescue credential is not needed until creds/ is due
 		return nil
-	case r.noWait && errors.Is(err, keydir.ErrLocked):
+	case r.noWait && errors.Is(err, keydir.ErrLocked): // a revocation leaves the renewal to the command that has the lock
 		return nil
 	}
 	return err
 }
 
-// due tells d what this renewal must add (r.doctor and r.admits), and then reports which credentials are due.
-func (r renewal) due(d *keydir.Dir) (credsDue, rescueDue bool) {
+// prepare notes in d, in memory, what the renewal must add, and reports which credentials are due. One that lacks the added permission is due.
+func (r renewal) prepare(d *keydir.Dir) (credsDue, rescueDue bool) {
 	if r.doctor != "" {
-		keydir.Widen(d, r.doctor, doctor.SubjectHealth)
+		keydir.Widen(d, r.doctor, doctor.SubjectHealth) // the doctor's next credential may also publish to HEALTHZ
 	}
-	keydir.Admit(d, r.admits)
+	keydir.Admit(d, r.admits) // the next system account lists the key that has signed this user, if there is one
 	return d.SystemDue(r.env.Now())
 }
 
-// underLock does the renewal, with the directory locked.
+// underLock signs the new credentials, and pushes the system account that trusts them. The caller has locked the directory.
 func (r renewal) underLock(d *keydir.Dir, force bool) (err error) {
-	credsDue, rescueDue := r.due(d)
+	credsDue, rescueDue := r.prepare(d)
 	if needed := force || credsDue || rescueDue; !needed { // another process was faster
 		return nil
 	}
@@ -193,7 +193,7 @@ func (r renewal) underLock(d *keydir.Dir, force bool) (err error) {
 		link.Listener = to.listener
 	}
 	defer link.Close()
-	w := WriterOf(r.env, d, "", r.req.Timeout)
+	w := WriterOf(r.env, d, noSpace, r.req.Timeout)
 	w.Links = []*accounts.Link{link}
 	return w.Renew(r.env.Context, r.env.Rand)
 }
@@ -250,9 +250,9 @@ func (d *Dialer) SystemCreds(path string) (*nats.Conn, error) {
 	switch {
 	case refused && externalOperator && r.req.Creds != "":
 		return d.systemFile(r.req.Creds)
-	case refused && externalOperator && r.req.operator != nil: // Join replaces a key that the servers lack, but not with --plan
+	case refused && externalOperator && r.req.operator != nil: // as with --plan, which does not replace a key that the servers lack
 		return d.Dial(unknownSize, r.req.operator.Login...)
-	case refused && r.broker == nil:
+	case refused && r.broker == nil: // an external server, and no other login is left to try
 		return nil, ExplainRefusedLogin(d.Dir, d.url, err)
 	case errors.Is(err, connect.ErrExpired):
 		return nil, ExpiredSystem(err, d.Dir.Path())

@@ -17,7 +17,7 @@ func BeginUnrecordedPeriod(s *Space, since time.Time) error {
 	now := s.Env.Now()
 	var longest time.Duration // the longest lifetime of a credential
 	for _, p := range s.Contract.Profiles {
-		if !record.MintedWithDirectory(s.Contract, s.Topology, p) {
+		if !record.MintedWithDirectory(s.Contract, s.Topology, p) { // skip the system credentials
 			longest = max(longest, p.Lifetime.Max, p.Lifetime.Default)
 		}
 	}
@@ -37,7 +37,8 @@ func editUnrecordedPeriod(s *Space, change func(*keydir.Gap)) error {
 }
 
 // EndUnrecordedPeriod closes the period after all users of the space's accounts were revoked. It also removes a policy's keys from the system
-// account, where revoking "*" would revoke the directory's own credentials. secretsToo records that all secrets were revoked as well.
+// account and pushes that account, because revoking "*" there would revoke the directory's own credentials. secretsToo also revokes the
+// secrets that agents present to the plane to get credentials: the plane accepts only those that it has derived from the current Gap.Ended.
 func EndUnrecordedPeriod(s *Space, secretsToo bool) error {
 	// From now on, the directory again has a record of every valid credential.
 	if err := s.Update(func(accounts.Locked) error { return s.Dir.BeginIssued(s.Name) }); err != nil {
@@ -54,9 +55,10 @@ func EndUnrecordedPeriod(s *Space, secretsToo bool) error {
 	if err != nil {
 		return err
 	}
-	for _, version := range e.Versions {
-		for role, scope := range keydir.ScopesByRole(version, record.SystemRole(s.Name, "")) {
-			e.next.SigningKeys.Remove(scope.Key)
+	rolePrefix := record.SystemRole(s.Name, "")
+	for _, version := range e.Versions { // the system account as the directory has it, and as each server has it
+		for role, scope := range keydir.ScopesByRole(version, rolePrefix) {
+			e.next.SigningKeys.Remove(scope.Key) // e.next is the account that Apply stores and pushes
 			e.Actions = append(e.Actions, SystemKeyAction(role, provision.Delete))
 		}
 	}
@@ -70,7 +72,7 @@ func EndUnrecordedPeriod(s *Space, secretsToo bool) error {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the policy's keys in the system account are removed: apply the policy, and mint their users again")
 	}
 	return editUnrecordedPeriod(s, func(period *keydir.Gap) {
-		*period = keydir.Gap{Ended: period.Ended} // keep only the time at which all secrets were last revoked
+		*period = keydir.Gap{Ended: period.Ended} // Ended is not the period's end, but the time at which the secrets were last revoked
 		if secretsToo {
 			period.Ended = s.Env.Now().Unix()
 		}

@@ -89,7 +89,7 @@ func Prune(ctx context.Context, s Store, m Manifest, keep int, spared func(id st
 	if err != nil {
 		return nil, err
 	}
-	later := m
+	later := m // the complete backup that follows the one at hand; the loop goes from newest to oldest
 	var toDelete []string
 	for _, id := range slices.Backward(ids) {
 		if id >= m.ID {
@@ -104,28 +104,29 @@ func Prune(ctx context.Context, s Store, m Manifest, keep int, spared func(id st
 			continue
 		}
 		old, err := Find(ctx, s, m.Space, id)
-		switch coded, _ := errors.AsType[*exit.Error](err); {
-		case errors.Is(err, ErrNotFound):
-			if id > m.Began.Add(-abandonedAfter).Format(idTime) {
+		otherOperator := err == nil && old.Manifest.Operator != m.Operator
+		switch { // an arm that ends with continue keeps the backup
+		case errors.Is(err, ErrNotFound): // parts without a manifest
+			if mayStillRun := id > m.Began.Add(-abandonedAfter).Format(idTime); mayStillRun {
 				continue
 			}
-		case coded != nil && coded.Code == exit.CodeFindings, err == nil && old.Manifest.Operator != m.Operator:
+		case isRefused(err), otherOperator: // nothing shows that m's operator has made it
 			continue
 		case err != nil:
 			return dropped, err
-		case keep > 1:
+		case keep > 1: // more backups are to be kept; an incomplete one stays, but does not count
 			if old.Manifest.completeIn(files) {
 				keep--
 				later = old.Manifest
 			}
 			continue
-		case !old.Manifest.completeIn(files):
-		case m.lostBetween(old.Manifest, later):
+		case !old.Manifest.completeIn(files): // old and incomplete
+		case m.lostBetween(old.Manifest, later): // the last backup before a loss: keep it, and the one after it
 			toDelete = slices.DeleteFunc(toDelete, func(id string) bool { return id == later.ID })
 			later = old.Manifest
 			spared(id)
 			continue
-		default:
+		default: // old and complete
 			later = old.Manifest
 		}
 		toDelete = append(toDelete, id)

@@ -138,7 +138,7 @@ func ageIdentities(ctx context.Context, text []byte) ([]age.Identity, error) {
 	var own, plugins []age.Identity
 	for line := range strings.Lines(string(text)) {
 		switch line = strings.TrimSpace(line); {
-		case line == "" || line[0] == '#':
+		case line == "" || line[0] == '#': // skip blank lines and comments
 		case strings.HasPrefix(line, pluginPrefix):
 			identity, err := plugin.NewIdentity(line, pluginUI(ctx))
 			if err != nil {

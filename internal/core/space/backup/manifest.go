@@ -26,6 +26,8 @@ const (
 	manifestFile = "manifest.json"
 	maxManifest  = 32 << 20 // bytes; a stream takes about 500
 	maxHeader    = 1 << 20  // bytes in a part's age header; a recipient takes 100 to 2,000
+
+	publicKeyLength = 56 // characters of a public nkey
 )
 
 // Manifest lists the contents of a backup. It is not encrypted, so it must contain no secret.
@@ -114,6 +116,7 @@ func (m Manifest) encode(signer Signer) ([]byte, error) {
 	return envelope(m.schema(), body, signature), err
 }
 
+// decode parses a manifest file. It fails unless the file is exactly as encode writes it, has its operator's signature, and passes check.
 func decode(data []byte) (m Manifest, err error) {
 	var file struct {
 		Schema    string
@@ -131,7 +134,7 @@ func decode(data []byte) (m Manifest, err error) {
 		return m, errors.New("the manifest is truncated or was changed")
 	}
 	key, err := nkeys.FromPublicKey(m.Operator)
-	if err != nil || !nkeys.IsValidPublicOperatorKey(m.Operator) || len(m.Operator) != 56 ||
+	if err != nil || !nkeys.IsValidPublicOperatorKey(m.Operator) || len(m.Operator) != publicKeyLength ||
 		key.Verify(signed(m.schema(), file.Manifest), file.Signature) != nil {
 		return m, errors.New("the manifest was changed: it does not have the signature of its operator")
 	}

@@ -72,12 +72,19 @@ func Find(ctx context.Context, s Store, space, id string) (*Reader, error) {
 	return &Reader{Manifest: m, store: s}, nil
 }
 
+// refused returns the error for a backup that is damaged, forged or of another format.
 func refused(space, id string, err error) error {
 	hint := "name an older backup with --id: the ids are the names in the folder " + space + " of the store"
 	if errors.Is(err, errVersion) {
 		hint = "restore it with the release of cotalctl that made it"
 	}
 	return exit.Refused(fmt.Errorf("backup %s of space %s: %w", id, space, err), hint)
+}
+
+// isRefused reports whether an error of [Find] comes from [refused], and not from a store that cannot be read.
+func isRefused(err error) bool {
+	coded, _ := errors.AsType[*exit.Error](err)
+	return coded != nil && coded.Code == exit.CodeFindings // the code of exit.Refused
 }
 
 func (r *Reader) damaged(index int, how string) error {

@@ -105,9 +105,10 @@ func awsEndpoint(profile map[string]string) (*url.URL, error) {
 	return u, nil
 }
 
+// awsKey returns the access key from the environment, or else from the AWS files. If there is none, the error names the likely cause.
 func awsKey(profile map[string]string) (*credentials.Credentials, error) {
 	const hint = "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE to a profile with a key"
-	var err error
+	var err error // of the last provider, which reads the files
 	for _, provider := range []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}} {
 		key := credentials.New(provider)
 		var v credentials.Value
@@ -120,7 +121,7 @@ func awsKey(profile map[string]string) (*credentials.Credentials, error) {
 		return nil, unreadable
 	case err == nil && profile["role_arn"] != "":
 		return nil, exit.Failed(fmt.Errorf("the AWS profile %q assumes a role, which is not supported", awsProfileName()), hint)
-	case err == nil, awsProfileName() == "default" && len(profile) == 0:
+	case err == nil, awsProfileName() == "default" && len(profile) == 0: // the files have no key, or AWS is not set up at all
 		return nil, exit.Failed(errors.New("no S3 access key was found"), hint)
 	case profile["credential_process"] != "":
 		err = fmt.Errorf("its credential_process failed: %w", err)
@@ -129,7 +130,7 @@ func awsKey(profile map[string]string) (*credentials.Credentials, error) {
 }
 
 func newTransport(caFile string, stall time.Duration) (*http.Transport, error) {
-	transport, err := minio.DefaultTransport(true)
+	transport, err := minio.DefaultTransport(true) // true: with a TLS configuration
 	if err != nil {
 		return nil, err
 	}

@@ -37,14 +37,16 @@ func (o *Object) Get(ctx context.Context, limit int64) (data []byte, version str
 	return data, info.ETag, o.bucket.explain(err)
 }
 
-// Put replaces a version of the object, or creates the object if the version is "".
+// Put replaces a version of the object, or creates the object if the version is "". It returns the new version.
 func (o *Object) Put(ctx context.Context, data []byte, version string) (string, error) {
 	next, err := o.put(ctx, data, version, o.unquoted)
-	if minio.ToErrorResponse(err).StatusCode != http.StatusPreconditionFailed || version == "" || o.unquoted {
+	mayRejectQuotes := minio.ToErrorResponse(err).StatusCode == http.StatusPreconditionFailed && version != "" && !o.unquoted
+	if !mayRejectQuotes {
 		return next, o.bucket.explain(err)
 	}
 	if _, now, failed := o.Get(ctx, 0); failed == nil && now == version { // the version matches, so the store rejects the quotes
-		next, err = o.put(ctx, data, version, true)
+		const unquoted = true
+		next, err = o.put(ctx, data, version, unquoted)
 		o.unquoted = err == nil
 	}
 	return next, o.bucket.explain(err)

@@ -20,6 +20,7 @@ import (
 func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name string,
 ) (options []doctor.Account, expect []doctor.ExpectAccount, err error) {
 	pending := keydir.Waiting(record.Folder(d, name))
+	// add expects token on the servers. known accepts signing keys. declared has the claims that the contract gives the account, or is nil.
 	add := func(name, token string, known func(string) bool, declared *jwt.AccountClaims) error {
 		expected, err := doctor.ExpectFrom(token, known)
 		if err != nil {
@@ -67,7 +68,8 @@ func accountsOf(d *keydir.Dir, ct *contract.Contract, t *contract.Topology, name
 		}
 		if acc, err := d.Account(name, keydir.CalloutAccount); info.Callout && err == nil { // a killed callout provision leaves none
 			knownKeys, err := knownSigners(d, info, acc)
-			if err = cmp.Or(err, add(keydir.CalloutAccount, acc.JWT, func(key string) bool { return slices.Contains(knownKeys, key) }, nil)); err != nil {
+			known := func(key string) bool { return slices.Contains(knownKeys, key) }
+			if err = cmp.Or(err, add(keydir.CalloutAccount, acc.JWT, known, nil)); err != nil {
 				return nil, nil, err
 			}
 		}

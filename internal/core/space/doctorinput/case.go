@@ -75,7 +75,7 @@ type Case struct {
 	options    doctor.Options
 	dir        *keydir.Dir // nil unless the directory belongs to the broker
 	env        *space.Env
-	space      *Space // nil if the directory holds no space of that name
+	space      *Space // nil if the directory lacks the space, unless ActiveCreds is set
 	hasPlane   bool   // the space has run a plane
 }
 
@@ -91,8 +91,8 @@ func New(env *space.Env, r Request) (*Case, error) {
 	if r.Contract == nil {
 		return c, nil
 	}
-	c.expect.SystemProfiles = append(systemProfiles(r.Contract, r.Topology), keydir.RepairProfile)
-	c.expect.Proof = hasSealedProfile(r.Contract)
+	c.expect.SystemProfiles = append(systemProfiles(r.Contract, r.Topology), keydir.RepairProfile) // the contract's, and the one for repairs
+	c.expect.Proof = hasSealedProfile(r.Contract)                                                  // D040 notes if there may be several servers
 	c.floors = sync.OnceValues(func() (doctor.Floors, error) { return space.FloorsFor(r.Dir, r.Contract, r.Topology) })
 	go c.floors() //nolint:errcheck // Judge gets the same result
 	c.expect.Profiles = profilesOf(r.Contract, r.Topology)
@@ -122,18 +122,20 @@ func New(env *space.Env, r Request) (*Case, error) {
 		}
 	}
 	c.addUses()
-	switch {
-	case !r.Active && r.ActiveCreds == "" || c.space != nil:
-	case r.ActiveCreds == "":
-		return nil, exit.Failed(errors.New("--active needs the keys of a space, and none were found"),
-			"name its directory with --dir D, or a credential with --active-creds FILE")
-	default:
-		c.space = &Space{env: env, contract: r.Contract, topology: r.Topology, name: r.Space, replicas: 1}
+	if r.wantsProbes() && c.space == nil { // there are no keys to mint the probes' credentials with
+		if r.ActiveCreds == "" {
+			return nil, exit.Failed(errors.New("--active needs the keys of a space, and none were found"),
+				"name its directory with --dir D, or a credential with --active-creds FILE")
+		}
+		c.space = &Space{env: env, contract: r.Contract, topology: r.Topology, name: r.Space, replicas: oneReplica}
 	}
 	return c, nil
 }
 
-// Options returns the options with which the doctor queries the servers over nc. Further connections use nc's proxy and TLS settings.
+func (r Request) wantsProbes() bool { return r.Active || r.ActiveCreds != "" }
+
+// Options returns the options with which the doctor queries the servers over nc. It also keeps nc, so that the connections which inspect
+// and probe the space use nc's URL, proxy and TLS settings.
 func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
 	o := c.options
 	way, err := connect.Way(nc)
@@ -143,7 +145,7 @@ func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
 	}
 	c.space.doctorConn, c.space.url = nc, connect.Redacted(nc.ConnectedUrl())
 	c.space.addresses = sorted.Values(c.req.Addresses)
-	if c.req.Active || c.req.ActiveCreds != "" {
+	if c.req.wantsProbes() {
 		o.Active, err = c.active()
 	}
 	return o, err
@@ -169,6 +171,7 @@ func (c *Case) Judge(s *doctor.Snapshot, applied Applied) (*doctor.Report, error
 	return c.judge(s, applied, e)
 }
 
+// judge completes e from the plan of apply and from the snapshot, and then runs the doctor's checks.
 func (c *Case) judge(s *doctor.Snapshot, applied Applied, e doctor.Expect) (*doctor.Report, error) {
 	floors, err := c.floors()
 	if err != nil {
@@ -184,22 +187,24 @@ func (c *Case) judge(s *doctor.Snapshot, applied Applied, e doctor.Expect) (*doc
 			e.Users = listedUsers(plan.Listed)
 		}
 		e.Leftovers = slices.Concat(e.Leftovers, plan.LeftConsumers)
-		if e.Shape == nil {
+		if e.Shape == nil { // without the directory's space, only the plan knows the policy's accounts
 			e.Served = slice.Map(plan.Accounts, func(a apply.Served) doctor.ServedAccount { return doctor.ServedAccount(a) })
 		}
 	}
-	compared := e.Shape != nil || e.Enforcement != nil && e.Enforcement.Unknown == ""
-	if !compared && c.req.Contract != nil && s.Health != nil {
+	planned := e.Enforcement != nil && e.Enforcement.Unknown == ""
+	streamsCompared := e.Shape != nil || planned
+	if !streamsCompared && c.req.Contract != nil && s.Health != nil { // find the contract's streams by their names instead
 		e.Recognized = recognize(c.req.Contract, c.req.Topology, s.Health.StreamNames())
 	}
 	return doctor.Judge(s, floors, e), nil
 }
 
-// addUses adds the subjects and stores that the profiles use. For a contract this needs the directory, which tells the name of the space.
+// addUses sets the space whose subjects and stores the profiles must be able to use, and the number of tokens in their longest subscription.
+// For a contract this needs the directory, which tells the name of the space. A policy's space has the name of the policy.
 func (c *Case) addUses() {
 	c.expect.Used = c.expect.Shape
 	if policy := c.req.Contract; c.expect.Used == nil && policy.Policy {
-		c.expect.Used, _ = shapes.Declare(policy, c.req.Topology, policy.Name, 1) // apply reports the error
+		c.expect.Used, _ = shapes.Declare(policy, c.req.Topology, policy.Name, oneReplica) // apply reports the error
 	}
 	if c.expect.Used == nil {
 		return
@@ -211,13 +216,16 @@ func (c *Case) addUses() {
 	}
 }
 
+// oneReplica stands in for the number of replicas of a space that has no record.
+const oneReplica = 1
+
 // recognize finds the spaces of a contract on the servers, by matching the streams' names against the contract's name patterns.
 func recognize(ct *contract.Contract, t *contract.Topology, streams []string) (spaces []*shapes.Space) {
-	const marker = "zzspacezz"
+	const marker = "zzspacezz" // shows where the name of a stream contains the name of its space
 	if len(streams) == 0 {
 		return nil
 	}
-	template, err := shapes.Declare(ct, t, marker, 1)
+	template, err := shapes.Declare(ct, t, marker, oneReplica)
 	if err != nil { // the contract's spaces cannot have this name
 		return nil
 	}
@@ -235,7 +243,7 @@ func recognize(ct *contract.Contract, t *contract.Topology, streams []string) (s
 		}
 	}
 	for _, name := range sorted.Keys(names) {
-		if shape, err := shapes.Declare(ct, t, name, 1); err == nil {
+		if shape, err := shapes.Declare(ct, t, name, oneReplica); err == nil {
 			spaces = append(spaces, shape)
 		}
 	}
@@ -258,7 +266,7 @@ func (r Request) directory() (*keydir.Dir, error) {
 		return nil, err
 	case r.Ours:
 		return d, nil
-	case r.Creds == "":
+	case r.Creds == "": // nothing shows that the directory belongs to the broker
 		return nil, nil
 	}
 	f, err := record.ReadCredsFile(r.Creds, show.Path(r.Creds))
@@ -280,7 +288,7 @@ func (c *Case) addDirectory(env *space.Env, d *keydir.Dir) error {
 	if name == "" && len(names) > 1 {
 		fmt.Fprintf(env.Notes, "cotalctl: note: the directory has %d spaces, and none was checked: name one with --space\n", len(names))
 	}
-	if !slices.Contains(names, name) {
+	if !slices.Contains(names, name) { // examine only the system account
 		name = ""
 	}
 	if c.options.Accounts, e.Accounts, err = accountsOf(d, ct, t, name); err != nil {

@@ -74,6 +74,7 @@ func signersOf(d *keydir.Dir, accounts []*keydir.Account) (signers, error) {
 	return out, nil
 }
 
+// judge fills c from a user's claims, and says in c whether the directory lacks the user's account or signing key, or has revoked the user.
 func (s signers) judge(c *doctor.Credential, user *jwt.UserClaims) {
 	c.Issuer, c.IssuedAt, c.Expires = user.Issuer, user.IssuedAt, user.Expires
 	if c.Unknown = s == nil; c.Unknown {

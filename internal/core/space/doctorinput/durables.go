@@ -29,8 +29,8 @@ func (r *Rounds) principals(seen Seen) (states []doctor.Service) {
 	for _, p := range all {
 		missing := slices.DeleteFunc(slices.Concat(p.Own, p.Shared), seen.Consumer)
 		switch {
-		case len(missing) == 0:
-		case !slices.ContainsFunc(p.Own, seen.Consumer):
+		case len(missing) == 0: // it has all its durables
+		case !slices.ContainsFunc(p.Own, seen.Consumer): // it has none of its own
 			unprovisioned = append(unprovisioned, p)
 		default:
 			states = append(states, doctor.Service{Name: p.Name, Status: doctor.Fail,

@@ -20,7 +20,7 @@ import (
 )
 
 // addIssuers checks the running instances of the callout; account is the callout's account, or "" for none. Instances that issue other permissions
-// than expected are reported under check D046, and all other findings under D070.
+// than expected go into applied.Enforcement (check D046), other findings into e.Services (D070), and what cannot be checked into e.Unasked.
 func (r *Rounds) addIssuers(ctx context.Context, snapshot *doctor.Snapshot, account string, applied *Applied, e *doctor.Expect) {
 	if account == "" {
 		return
@@ -33,6 +33,7 @@ func (r *Rounds) addIssuers(ctx context.Context, snapshot *doctor.Snapshot, acco
 		e.Services = append(e.Services, skippedService("callout", err))
 		return
 	}
+	// Add what othersBehind has found on the other brokers, unless this broker has shown the same.
 	result.Findings = slice.AppendNew(result.Findings, slice.Filter(r.issuerFindings, func(f issuer.Finding) bool {
 		return !slices.ContainsFunc(result.Findings, func(own issuer.Finding) bool { return own.Text == f.Text })
 	})...)
@@ -45,12 +46,12 @@ func (r *Rounds) addIssuers(ctx context.Context, snapshot *doctor.Snapshot, acco
 	})
 	for _, f := range result.Findings {
 		switch f.Kind {
-		case issuer.Lags:
+		case issuer.Lags: // new logins get other permissions than expected
 			if len(enforced.Differences) == 0 {
 				enforced.Hint = f.Hint
 			}
 			enforced.Differences = append(enforced.Differences, doctor.Difference{Object: f.Object, Text: f.Text})
-			enforced.Optional = false
+			enforced.Optional = false // D046 does not report the differences of an optional enforcement
 			applied.Enforcement = enforced
 		case issuer.Down:
 			e.Services = append(e.Services, doctor.Service{Name: f.Object, Status: doctor.Fail, Got: f.Text, Hint: f.Hint})
@@ -58,6 +59,7 @@ func (r *Rounds) addIssuers(ctx context.Context, snapshot *doctor.Snapshot, acco
 			e.Services = append(e.Services, doctor.Service{Name: f.Object, Status: doctor.Pass, Got: f.Text, Hint: f.Hint})
 		case issuer.Unchecked:
 			e.Unasked = append(e.Unasked, f.Text+" ("+f.Hint+")")
+			// A silent instance does not say which policy it serves. Unless D046 has a result already, its result is then "unknown".
 			if f.Silent && applied.Enforcement == nil && r.Request.Contract.Policy {
 				enforced.Unknown = f.Text
 				enforced.Hint = f.Hint
@@ -67,12 +69,14 @@ func (r *Rounds) addIssuers(ctx context.Context, snapshot *doctor.Snapshot, acco
 	}
 }
 
+// inspectIssuers compares the callout's instances and their open logins with what is expected. For the space's own callout, the directory says
+// what that is. For a callout in an nsc store or a server configuration, the policy and the records of apply do.
 func (r *Rounds) inspectIssuers(ctx context.Context, snapshot *doctor.Snapshot, account string, applied Applied) (_ issuer.Result, err error) {
 	policy := r.Request.Contract
 	want := issuer.Expected{Version: issuer.Version{Contract: policy}, Space: policy.Name, Now: r.Env.Now()}
 	if account == r.ownCallout() {
 		if want, err = record.Issuers(r.space.dir, r.space.name, want.Now); err != nil || want.Contract == nil {
-			return issuer.Result{}, err
+			return issuer.Result{}, err // without a contract, the space's record no longer has a callout, so there is nothing to compare
 		}
 	} else {
 		want = want.From(target.State{Home: applied.Home, Policy: policy.Name})
@@ -81,10 +85,13 @@ func (r *Rounds) inspectIssuers(ctx context.Context, snapshot *doctor.Snapshot, 
 	want.Callout = account
 	want.Reach = r.Request.Remedies.Reach
 	if r.hasPlane {
-		want.Reach = r.expect.Remedies.Reach
+		want.Reach = r.expect.Remedies.Reach // the plane's commands also need --space, if the directory has several spaces
 	}
-	return want.Inspect(ctx, func(ctx context.Context, account string, subscriptions bool) ([]census.Connection, error) {
+	listConnections := func(ctx context.Context, account string, subscriptions bool) ([]census.Connection, error) {
 		filter := map[string]any{"acc": account, "auth": true, "subscriptions_detail": subscriptions}
 		return r.audience(snapshot).Connections(ctx, census.AllConnections, filter)
-	}, 0, nil)
+	}
+	const noWait = 0      // report an instance that lags at once
+	var narrowed []string // the profiles that this run takes permissions from: none
+	return want.Inspect(ctx, listConnections, noWait, narrowed)
 }

@@ -44,7 +44,7 @@ func (c *Case) loginsOf(d *keydir.Dir, acc *keydir.Account) space.Logins {
 		}
 	}
 	if acc.Account == keydir.CalloutAccount && acc.Claims.HasExternalAuthorization() { // logins to any account pass through it
-		return space.LoginsOf(ct, t, "")
+		return space.LoginsOf(ct, t, "") // "" means all accounts here
 	}
 	return space.LoginsOf(ct, t, cmp.Or(acc.Account, t.Accounts[0])) // the first account has the id ""
 }
@@ -65,7 +65,7 @@ func profilesOf(c *contract.Contract, t *contract.Topology) (profiles []doctor.P
 	return profiles
 }
 
-// addClients adds the space's listed users and leftover consumers to the expectations, and the commands that repair the space.
+// addClients adds the space's listed users, its leftover consumers and the commands that repair it to the expectations. It also sets hasPlane.
 func (c *Case) addClients(d *keydir.Dir, info keydir.SpaceInfo) error {
 	name := c.req.Space
 	listed, err := d.Roster(name)

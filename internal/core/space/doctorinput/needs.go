@@ -25,8 +25,8 @@ func (r *Rounds) lostGrants() (states []doctor.Service) {
 	for _, group := range needs.Groups(needs.Of(c, r.space.name), needs.Harms) {
 		state := doctor.Service{Name: "profile " + group[0].Profile, Status: doctor.Pass, Got: group.String(),
 			Hint: "cotalctl audit --contract DIR shows what to restore or withdraw; then provision the space again"}
-		unmet := slices.ContainsFunc(group, needs.Unmet)
-		running := slices.ContainsFunc(group[0].Processes, r.runs)
+		unmet := slices.ContainsFunc(group, needs.Unmet)           // a grant is missing that the contract has not withdrawn on purpose
+		running := slices.ContainsFunc(group[0].Processes, r.runs) // the space runs a process that cannot work without these grants
 		switch {
 		case running && unmet:
 			state.Status = doctor.Fail

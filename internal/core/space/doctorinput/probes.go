@@ -96,6 +96,7 @@ func (s *Space) largest() ([]nats.Option, int, error) {
 	}
 	var longest *mint.Credential
 	for _, order := range orders {
+		// Skip a fixture that is meant to be too large, has a sealed profile (see hasSealedProfile), or is for another topology or account.
 		if order.Refused || order.Sealed() || order.Topology != s.topology.Name || !slices.Contains(s.topology.Accounts, order.Account) {
 			continue
 		}
@@ -133,7 +134,7 @@ func (s *Space) mintFixture(order *fixtures.Order) (*mint.Credential, error) {
 	if req.Now, err = s.env.Minter().IssueTime(acc.Claims.Revocations[jwt.All]); err != nil {
 		return nil, err
 	}
-	req.TTL, req.Gate = activeTTL, 0
+	req.TTL, req.Gate = activeTTL, 0 // Gate limits the JWT's size; 0 is the profile's own limit
 	return issuer.Mint(req)
 }
 

@@ -31,7 +31,7 @@ type Rounds struct {
 	Progress func(done, known int, what string) // may be nil
 	Gathered func()                             // called after the last Progress of an attempt; may be nil
 	Plane    PlaneCheck                         // nil: the report names the plane's services as not checked
-	Watch    bool                               // each round reads the directory again, and does not wait for servers that are joining or for elections
+	Watch    bool                               // each round reads the directory again, and does not wait for the cluster to settle
 
 	*Case            // judges what Gather returns
 	Conn  *nats.Conn // the connection of the last round
@@ -88,7 +88,7 @@ func (r *Rounds) refresh() error {
 	return err
 }
 
-// Gather takes a snapshot.
+// Gather takes a snapshot, and connects first if it must. With Watch it reads the directory again; otherwise it waits for a cluster to settle.
 func (r *Rounds) Gather(ctx context.Context) (snapshot *doctor.Snapshot, err error) {
 	if r.Watch {
 		if err := r.refresh(); err != nil {
@@ -190,7 +190,7 @@ func (r *Rounds) withAccounts(ctx context.Context, s *doctor.Snapshot, accounts 
 		return s, nil
 	}
 	for _, a := range missed {
-		_, _ = r.audience(s).Connections(ctx, census.AllConnections, map[string]any{"acc": a.Key}) // the report names an account that is still missing
+		_, _ = r.audience(s).Connections(ctx, census.AllConnections, map[string]any{"acc": a.Key}) // the report names one that is still missing
 	}
 	return r.Gather(ctx)
 }
@@ -204,7 +204,7 @@ func linksToOtherBrokers(s *doctor.Snapshot) bool {
 	return slices.ContainsFunc(s.Leafz.Answers, hasLeaves) || slices.ContainsFunc(s.Varz.Answers, dials)
 }
 
-// othersBehind returns how the directory's other brokers differ from the directory, or nil if they do not.
+// othersBehind returns how the directory's other brokers differ from the directory, or nil if they do not. It also sets r.issuerFindings.
 func (r *Rounds) othersBehind(servers connect.Servers, s *doctor.Snapshot) *doctor.Enforcement {
 	if !r.InDirectory() || r.space == nil {
 		return nil
@@ -216,8 +216,8 @@ func (r *Rounds) othersBehind(servers connect.Servers, s *doctor.Snapshot) *doct
 		result.Differences = append(result.Differences, doctor.Difference{Object: "another broker", Text: text})
 	}
 	switch {
-	case result.Differences != nil:
-	case errors.Is(err, space.ErrPinned):
+	case result.Differences != nil: // a known difference matters more than err
+	case errors.Is(err, space.ErrPinned): // a server has the account, but refuses its users
 		result.Differences = []doctor.Difference{{Object: "accounts", Text: err.Error()}}
 		result.Hint = exit.Advice(err)
 	case err != nil:

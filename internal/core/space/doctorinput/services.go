@@ -201,7 +201,7 @@ func (r *Rounds) otherCallouts(ctx context.Context, s *doctor.Snapshot, skip str
 		filter := map[string]any{"acc": key, "filter_subject": calloutsetup.Requests, "subscriptions_detail": true}
 		listening, err := r.audience(s).Connections(ctx, census.AllConnections, filter)
 		switch {
-		case slices.ContainsFunc(listening, issuer.TakesLogins):
+		case slices.ContainsFunc(listening, issuer.TakesLogins): // the check passes, even if the list is incomplete
 		case err != nil:
 			state = skippedService(state.Name, err)
 		default:

@@ -68,7 +68,7 @@ func (c *Cluster) add(ctx context.Context, dir *keydir.Dir, o keydir.ServerOptio
 	}
 	c.nodes = append(c.nodes, node)
 	log := &serverLog{failed: make(chan error, 1)}
-	node.SetLogger(log, false, false)
+	node.SetLogger(log, false, false) // no debug lines, no traces
 	return (&Server{srv: node}).ready(ctx, log.failed)
 }
 

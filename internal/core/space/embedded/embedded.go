@@ -67,7 +67,7 @@ func natsServer(s *Server) *server.Server {
 // Start runs a directory's broker until Shutdown, and returns once clients can connect. ctx applies only to the start. It returns a
 // *RunningError if a broker already runs there, and keydir.ErrLocked if another process has the stores.
 func Start(ctx context.Context, o Options) (*Server, error) {
-	lock, running, err := o.Dir.AcquireBroker(ctx, 0)
+	lock, running, err := o.Dir.AcquireBroker(ctx, 0) // 0: do not wait for another process that has the stores
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 }
 
 func (s *Server) start(ctx context.Context, o Options) error {
-	if o.Lasting || o.Announce {
+	if o.Lasting || o.Announce { // tell revocations that a broker is starting, and only then read the accounts
 		if err := cmp.Or(s.lock.Expect(), o.Dir.ReloadSystem()); err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ func (s *Server) start(ctx context.Context, o Options) error {
 		return fmt.Errorf("server: %w", err)
 	}
 	log := &serverLog{Logger: o.Logger, failed: make(chan error, 1), broken: s.broken}
-	natsServer(s).SetLogger(log, false, false)
+	natsServer(s).SetLogger(log, false, false) // no debug lines, no traces
 	if err := s.ready(ctx, log.failed); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (s *Server) Broken() <-chan error { return s.broken }
 // readyPoll is the interval between readiness checks.
 const readyPoll = 250 * time.Millisecond
 
-// ready waits until clients can connect, the server reports a fatal error, or ctx ends.
+// ready starts the server, and waits until clients can connect, the server reports a fatal error, or ctx ends.
 func (s *Server) ready(ctx context.Context, failed <-chan error) error {
 	go natsServer(s).Start()
 	for !natsServer(s).ReadyForConnections(readyPoll) {

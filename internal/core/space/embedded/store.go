@@ -60,7 +60,7 @@ func repairJetStream(jetstream string) error {
 		return err
 	}
 	for _, account := range accounts {
-		if !strings.HasPrefix(account, "A") {
+		if !strings.HasPrefix(account, "A") { // not the public key of an account
 			continue
 		}
 		if err := repairAccount(filepath.Join(jetstream, account)); err != nil {
@@ -71,7 +71,7 @@ func repairJetStream(jetstream string) error {
 }
 
 func repairAccount(dir string) error {
-	if _, err := list(dir); err != nil {
+	if _, err := list(dir); err != nil { // only to check the access
 		return err
 	}
 	streams, err := list(filepath.Join(dir, "streams"))
@@ -91,20 +91,20 @@ func repairAccount(dir string) error {
 
 func repairStream(dir, name string) error {
 	for _, d := range []string{dir, filepath.Join(dir, "msgs")} {
-		if _, err := list(d); err != nil {
+		if _, err := list(d); err != nil { // only to check the access
 			return err
 		}
 	}
 	if err := (asset{dir: dir, key: name, data: "msgs", extension: ".blk", verified: true}).repair(); err != nil {
 		return err
 	}
-	consumers, err := list(filepath.Join(dir, "obs"))
+	consumers, err := list(filepath.Join(dir, "obs")) // nats-server's folder for consumers
 	if err != nil {
 		return err
 	}
 	for _, consumer := range consumers {
 		at := filepath.Join(dir, "obs", consumer)
-		if _, err := list(at); err != nil {
+		if _, err := list(at); err != nil { // only to check the access
 			return err
 		}
 		if err := (asset{dir: at, key: name + "/" + consumer, data: ".", extension: ".dat"}).repair(); err != nil {
@@ -139,7 +139,7 @@ func (a asset) repair() error {
 		return err
 	}
 	var config struct{ Name string }
-	if json.Unmarshal(meta, &config) == nil && config.Name == filepath.Base(a.dir) {
+	if json.Unmarshal(meta, &config) == nil && config.Name == filepath.Base(a.dir) { // meta.inf is intact
 		if !a.verified && len(have) > 0 {
 			return nil
 		}
