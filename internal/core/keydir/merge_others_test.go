@@ -1,6 +1,7 @@
 package keydir_test
 
 import (
+	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -251,6 +252,21 @@ func TestAdopts(t *testing.T) {
 	}
 	if got := string(text); !strings.Contains(got, `"zones":{"a":[1,2]}`) || !strings.Contains(got, `"flag":{}`) || len(next.Claims.Exports) != 0 {
 		t.Errorf("got %s, want both unknown claims and no export", got)
+	}
+	if err := d.RotateOperator(s.Now, rand.Reader); err != nil {
+		t.Fatal(err)
+	}
+	if next, err = d.Account(next.Space, next.Account); err != nil {
+		t.Fatal(err)
+	}
+	var claims struct {
+		Nats struct{ Zones map[string][]int }
+	}
+	if err := keydir.Payload(next.JWT, &claims); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(map[string][]int{"a": {1, 2}}, claims.Nats.Zones); diff != "" {
+		t.Errorf("the unknown claim under a new operator (-want +got):\n%s", diff)
 	}
 }
 

@@ -3,6 +3,7 @@ package keydir
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -243,28 +244,50 @@ func KeepRevocations(c *jwt.AccountClaims, byAccount map[string]jwt.RevocationLi
 }
 
 // signAll signs the system account and the accounts of every space with a key of the operator, and returns the functions that write them. It
-// first adds the revocations in serverJWTs to their claims, which also changes d.system.
+// first adds the revocations in serverJWTs to their claims.
 func (d *Dir) signAll(key nkeys.KeyPair, now time.Time, serverJWTs []string) (writes []func() error, err error) {
 	accounts, err := d.Accounts()
 	if err != nil {
 		return nil, err
 	}
 	onServers := Revocations(serverJWTs, now)
-	KeepRevocations(d.system, onServers)
-	write, err := d.signed(systemFile, d.system, key, later(now, d.system.IssuedAt))
+	write, err := d.resigned(systemFile, d.System().JWT, onServers[d.system.Subject], key, later(now, d.system.IssuedAt))
 	if err != nil {
 		return nil, err
 	}
 	writes = append(writes, write)
 	for _, a := range accounts {
 		merged := a.nextState(nil) // servers still hold the JWT that is replaced
-		onServers[a.Public] = a.withoutCovered(onServers[a.Public], a.Claims.Revocations)
-		KeepRevocations(a.Claims, onServers)
-		write, err := d.signed(accountRel(a.Space, a.Account), a.Claims, key, later(now, a.Claims.IssuedAt))
+		revoked := a.withoutCovered(onServers[a.Public], a.Claims.Revocations)
+		write, err := d.resigned(accountRel(a.Space, a.Account), a.JWT, revoked, key, later(now, a.Claims.IssuedAt))
 		if err != nil {
 			return nil, err
 		}
 		writes = append(writes, func() error { return d.writeMerged(a, merged) }, write)
 	}
 	return writes, nil
+}
+
+// resigned adds revocations to an account's JWT, signs it with key, and returns the function that writes it. Unknown claims are preserved.
+func (d *Dir) resigned(rel, token string, revoked jwt.RevocationList, key nkeys.KeyPair, at time.Time) (write func() error, err error) {
+	issuer, err := key.PublicKey()
+	if err != nil {
+		return nil, err
+	}
+	claims, err := tokenEntries(token)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", rel, err)
+	}
+	claims.revoke(revoked)
+	text, err := claims.revised(revisionOf(token)).unsigned(issuer, at)
+	if err == nil {
+		token, err = seal(text, key)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", rel, err)
+	}
+	return func() error {
+		_, err := d.write(rel, []byte(token))
+		return err
+	}, nil
 }
