@@ -15,6 +15,7 @@ import (
 // Revoke writes the revocation set that build returns into the directory's accounts. If it cannot get the lock, or w.PushOnly is set, it defers the
 // set for the next command that gets the lock. It skips an account that another copy of the directory has changed, because a later date would hide
 // how old this copy is. In all cases w keeps the set, and [Writer.PushAndVerify] pushes it.
+// It also defers the set if a damaged file keeps it out of the accounts, and then sets w.Damage.
 // build is called only after the attempt to lock the accounts, because another command may renew a credential until then.
 func (w *Writer) Revoke(ctx context.Context, build func() (keydir.RevocationSet, error)) (err error) {
 	if !w.PushOnly {
@@ -26,7 +27,10 @@ func (w *Writer) Revoke(ctx context.Context, build func() (keydir.RevocationSet,
 			}
 			return r.revoke(w.revocationSet)
 		})
-		if locked || !errors.Is(err, keydir.ErrLocked) {
+		switch {
+		case errors.Is(err, keydir.ErrDamaged):
+			w.Damage = err
+		case locked || !errors.Is(err, keydir.ErrLocked):
 			return err
 		}
 		w.PushOnly = true

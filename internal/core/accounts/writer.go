@@ -35,6 +35,8 @@ type Writer struct {
 	NoWait bool
 	// PushOnly forbids changing the directory's accounts, because another run may be changing them elsewhere.
 	PushOnly bool
+	// Damage is the error of the damaged file that has made [Writer.Revoke] set PushOnly.
+	Damage error
 
 	revocationSet keydir.RevocationSet          // what this run revokes; the directory may not have stored it
 	known         map[*Link]map[string]Versions // the JWTs that were read since the last push, by account

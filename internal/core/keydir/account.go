@@ -125,7 +125,7 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", d.join(accountRel(space, account)), err)
+		return nil, damaged(d.join(accountRel(space, account)), err)
 	}
 	a := &Account{Space: space, Account: account, Name: c.Name, Public: c.Subject, JWT: token, Claims: c}
 	if err := d.readMerged(a); err != nil { // read the state after the JWT, because writers store the state first

@@ -133,6 +133,14 @@ func (d *Dir) exists(rel string) (bool, error) {
 	return err == nil, err
 }
 
+// ErrDamaged matches the error of a JSON file whose contents cannot be used. A revocation goes on without such a file where it can.
+var ErrDamaged = errors.New("the file is damaged")
+
+// damageError is an error that also matches [ErrDamaged].
+type damageError struct{ error }
+
+func (e damageError) Unwrap() []error { return []error{e.error, ErrDamaged} }
+
 // readJSON decodes a JSON file, and reports whether it exists.
 func (d *Dir) readJSON(rel string, into any) (bool, error) {
 	text, err := d.readFile(rel)
@@ -146,7 +154,7 @@ func (d *Dir) readJSON(rel string, into any) (bool, error) {
 		return false, err
 	}
 	if err := json.Unmarshal(text, into); err != nil {
-		return false, fmt.Errorf("%s: %w", d.join(rel), err)
+		return false, damageError{damaged(d.join(rel), err)}
 	}
 	return true, nil
 }

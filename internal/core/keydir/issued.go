@@ -3,7 +3,6 @@ package keydir
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"path/filepath"
@@ -155,11 +154,8 @@ func issuedUser(file string) string {
 	return strings.TrimSuffix(file[strings.LastIndex(file, "-")+1:], issuedSuffix)
 }
 
-// ErrUnreadRecord says that the directory has issued a credential, and cannot tell for whom.
-var ErrUnreadRecord = errors.New("the record of a credential cannot be read")
-
 // Issued returns the records of a space's unexpired credentials: first the listed users' records, then the others by expiry and user.
-// With [ErrUnreadRecord], it still returns the records that it could read.
+// If the file of a record is damaged, it returns the other records with an [ErrDamaged].
 func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 	if err := checkName("space", space); err != nil {
 		return nil, err
@@ -187,7 +183,7 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 		}
 		switch {
 		case err != nil && damage == nil: // report only the first unreadable record
-			damage = exit.Failed(fmt.Errorf("%w: %w", ErrUnreadRecord, err),
+			damage = exit.Failed(damageError{fmt.Errorf("the record of a credential cannot be read: %w", err)},
 				"repair the file, or copy it from a backup; or run cotalctl revoke "+show.Arg(issuedUser(n))+", and then delete the file")
 		case err == nil && there: // a record that is not there has expired, and was just deleted
 			out = append(out, i)

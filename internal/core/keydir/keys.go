@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
@@ -73,7 +74,7 @@ func (d *Dir) key(public string) (nkeys.KeyPair, error) {
 	}
 	key, err := nkeys.FromSeed(bytes.TrimSpace(seed))
 	if err != nil {
-		return nil, fmt.Errorf("%s does not contain a seed", d.join(rel))
+		return nil, exit.WithHint(fmt.Errorf("%s does not contain a seed", d.join(rel)), "restore the file from a backup")
 	}
 	got, err := key.PublicKey()
 	if err != nil || got != public {

@@ -113,7 +113,7 @@ func (d *Dir) Roster(space string) (*Roster, error) {
 	r := &Roster{}
 	there, err := d.readJSON(listedUsersRel(space), r)
 	if err == nil && there && !r.complete() {
-		err = fmt.Errorf("%s: %w", d.join(listedUsersRel(space)), errIncomplete)
+		err = damageError{fmt.Errorf("%s: %w", d.join(listedUsersRel(space)), errIncomplete)}
 	}
 	if err != nil {
 		return nil, exit.WithHint(err, LostRosterHint)

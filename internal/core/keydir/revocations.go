@@ -30,7 +30,7 @@ func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now ti
 		return nil
 	}
 	records, err := d.Issued(space, now)
-	incomplete := errors.Is(err, ErrUnreadRecord) // a credential of these users may outlive those on record
+	incomplete := errors.Is(err, ErrDamaged) // a credential of these users may outlive those on record
 	if err != nil && !incomplete {
 		return err
 	}

@@ -55,10 +55,10 @@ func isRevocationSet(name string) bool { return strings.HasSuffix(name, ".json")
 func TakeWaiting(d *Dir, space string, apply func(RevocationSet) error) error {
 	names, err := d.list(revocationSetsRel(space))
 	for _, name := range slice.Filter(names, isRevocationSet) {
-		var set RevocationSet
 		rel := filepath.Join(revocationSetsRel(space), name)
-		if _, err := d.readJSON(rel, &set); err != nil {
-			return exit.WithHint(err, "remove the file, and repeat the last revocations")
+		set, err := d.readWaiting(rel)
+		if err != nil {
+			return err
 		}
 		if err := apply(set); err != nil {
 			return err
@@ -90,4 +90,22 @@ func Waiting(folder string) (sets []RevocationSet) {
 func (s RevocationSet) Revokes(i Issued) bool {
 	revoked := s.Users[i.Account].IsRevoked(i.User, time.Unix(i.IssuedAt, 0))
 	return revoked || slices.Contains(s.Signers[i.Account], i.Issuer)
+}
+
+// CheckWaiting fails if a space has a waiting revocation set that cannot be read.
+func CheckWaiting(d *Dir, space string) error {
+	names, err := d.list(revocationSetsRel(space))
+	for _, name := range slice.Filter(names, isRevocationSet) {
+		if _, err := d.readWaiting(filepath.Join(revocationSetsRel(space), name)); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+func (d *Dir) readWaiting(rel string) (set RevocationSet, err error) {
+	if _, err := d.readJSON(rel, &set); err != nil {
+		return set, exit.WithHint(err, "remove the file, and repeat the last revocations")
+	}
+	return set, nil
 }

@@ -24,10 +24,7 @@ func (r *resolver) contractRecordsOf(name string) ([]keydir.Issued, error) {
 		return name != "" && slices.Contains(minted.NamesOf(r.space.Contract, i), name)
 	})
 	names := minted.HolderNames(found)
-	unrecorded, err := r.space.Dir.Gap(r.space.Name)
-	if err != nil {
-		return nil, err
-	}
+	unrecorded, _ := r.space.Dir.Gap(r.space.Name) // conclude reports the error, after the revocation
 	fromPlane := r.space.Info.Plane && slices.ContainsFunc(found, func(i keydir.Issued) bool {
 		forgotten := unrecorded.Open(r.space.Env.Now()) && unrecorded.Covers(i.IssuedAt) // the plane may not know this principal
 		hasPlaneTag := minted.TagOf(i, "credential") == i.User

@@ -1,6 +1,7 @@
 package revoke
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -59,7 +60,7 @@ func planOf(s *space.Space, set keydir.RevocationSet) (*provision.Plan, error) {
 	return space.NewPlan(s.Name, append(actions, system.Actions...)...), nil
 }
 
-// inspect plans the change of one account. If no server runs, or the directory is superseded, the plan shows only the revocations.
+// inspect plans the change of one account. If no server runs, or the directory is superseded or damaged, the plan shows only the revocations.
 func inspect(s *space.Space, name string, set keydir.RevocationSet) (space.AccountState, error) {
 	a, serverJWTs, err := s.AccountWithServerJWTs(name)
 	if err != nil {
@@ -68,7 +69,9 @@ func inspect(s *space.Space, name string, set keydir.RevocationSet) (space.Accou
 	spec := space.Spec{AccountSpec: accounts.RevocationSpec(a, set, nil, s.Env.Now())}
 	spec.MaxJWT = s.Servers.MaxPayload()
 	if isCurrent := s.Dir.CheckCurrent(a, serverJWTs) == nil; isCurrent && !s.Servers.NoServer {
-		return space.InspectAccount(s, name, spec)
+		if acc, err := space.InspectAccount(s, name, spec); !errors.Is(err, keydir.ErrDamaged) {
+			return acc, err
+		}
 	}
 	acc := space.AccountState{Name: name, Spec: spec, Change: keydir.None, Diff: slices.Concat(
 		slice.Map(sorted.Keys(set.Users[a.Public]), func(user string) string { return "revocations: + " + user }),
@@ -76,7 +79,10 @@ func inspect(s *space.Space, name string, set keydir.RevocationSet) (space.Accou
 	if len(acc.Diff) > 0 {
 		acc.Change = keydir.Update
 	}
-	_, err = s.Dir.PlanAccount(spec.AccountSpec) // PlanAccount refuses to remove the directory's own keys
+	_, err = s.Dir.PlanAccount(spec.AccountSpec)                    // PlanAccount refuses to remove the directory's own keys
+	if errors.Is(err, keydir.ErrDamaged) && len(set.Signers) == 0 { // storeAndPush reports it, after the push
+		return acc, nil
+	}
 	return acc, err
 }
 
@@ -116,6 +122,9 @@ func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 	if revokesAny && notStored {
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s is out of date, so only the servers have the revocation; "+
 			"the next run from the current copy records it\n", show.Path(s.Request.Dir))
+	}
+	if writer.Damage != nil {
+		return fmt.Errorf("the revocation is pushed to the running servers, but the directory's accounts cannot take it yet: %w", writer.Damage)
 	}
 	return nil
 }

@@ -20,9 +20,8 @@ const thisSpaceOnly = false
 func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, accounts []string, everywhere bool) (keydir.RevocationSet, error) {
 	set := keydir.RevocationSet{Users: map[string]jwt.RevocationList{}, Keys: t.users, Given: t.given}
 	unrecorded, err := s.Dir.Gap(s.Name)
-	if err == nil {
-		err = s.CompareRevisions(thisSpaceOnly)
-	}
+	mayLackRecords := err != nil || unrecorded.Open(s.Env.Now())
+	err = s.CompareRevisions(thisSpaceOnly)
 	superseded := errors.Is(err, keydir.ErrSuperseded)
 	if err != nil && !superseded {
 		return set, err
@@ -31,7 +30,7 @@ func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, acco
 	byUser := slice.Group(known, func(i keydir.Issued) string { return i.User })
 	byUser[jwt.All] = known
 	add := func(acc *keydir.Account, user string) {
-		incomplete := superseded || unrecorded.Open(s.Env.Now()) // a valid credential may be missing from the records
+		incomplete := superseded || mayLackRecords // a valid credential may be missing from the records
 		if at, needed := revocationIn(s, acc, user, byUser[user], incomplete); needed {
 			if set.Users[acc.Public] == nil {
 				set.Users[acc.Public] = jwt.RevocationList{}

@@ -48,12 +48,14 @@ type resolver struct {
 }
 
 func newResolver(s *space.Space, chosen []string) (*resolver, error) {
-	listed, err := s.Dir.Roster(s.Name)
-	if err != nil {
-		return nil, err
+	listed, unread := s.Dir.Roster(s.Name)
+	var records []keydir.Issued
+	if unread == nil {
+		records, unread = s.Dir.Issued(s.Name, s.Env.Now())
+	} else {
+		listed = &keydir.Roster{}
 	}
-	records, unread := s.Dir.Issued(s.Name, s.Env.Now())
-	if unread != nil && !errors.Is(unread, keydir.ErrUnreadRecord) {
+	if unread != nil && !errors.Is(unread, keydir.ErrDamaged) {
 		return nil, unread
 	}
 	accountOf, err := s.AccountNames()
@@ -66,11 +68,11 @@ func newResolver(s *space.Space, chosen []string) (*resolver, error) {
 		users: sync.OnceValue(func() *minted.Users { return minted.UsersOf(s.Contract, records) })}, nil
 }
 
-// refreshed returns a new resolver if the listed users have changed, and otherwise r.
+// refreshed returns a new resolver if the listed users have changed or cannot be read, and otherwise r.
 func (r *resolver) refreshed() (*resolver, error) {
 	listed, err := r.space.Dir.Roster(r.space.Name)
-	if err != nil || reflect.DeepEqual(listed, r.listedUsers) {
-		return r, err
+	if err == nil && reflect.DeepEqual(listed, r.listedUsers) {
+		return r, nil
 	}
 	return newResolver(r.space, r.chosen)
 }
