@@ -55,7 +55,10 @@ func revocationWaits(f Facts, rec record.Record) error {
 	if !keydir.HasWaiting(f.Dir, rec.Space) {
 		return nil
 	}
-	return holds{fmt.Errorf("a revocation in space %s is not in its account JWTs yet, because another run had the directory", rec.Space),
+	if err := keydir.CheckWaiting(f.Dir, rec.Space); err != nil {
+		return err
+	}
+	return holds{fmt.Errorf("a revocation in space %s is not in its account JWTs yet", rec.Space),
 		"the next change writes it, as does cotalctl provision space " + rec.Space}
 }
 

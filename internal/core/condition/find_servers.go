@@ -91,6 +91,8 @@ func missedServers(f Facts, kind Kind, c Condition) error {
 		return holds{fmt.Errorf("no broker is running on %s", dir), "name its servers with --server " + show.Word(strings.Join(missed, ","))}
 	case Backup, Move:
 		return holds{fmt.Errorf("no server runs on %s, and its streams are on %s", dir, strings.Join(missed, ", ")), nameThem}
+	case Restore: // space restore and space move have no --offline
+		return holds{fact, nameThem}
 	case Apply:
 		return holds{fact, nameThem + ", or change only the directory with --offline"}
 	case ReplaceSystem, ReplaceOperator:
@@ -170,6 +172,9 @@ func notPushed(f Facts, rec record.Record) error {
 		remedy += " " + serverFlag(f.Dir)
 	} else if !serving {
 		return err
+	}
+	if f.Superseded != nil || keydir.SupersededFlag.IsSet(f.Dir, rec.Space) { // this copy may push nothing
+		remedy = "make them again from the copy of the directory that last changed the space"
 	}
 	return holds{fmt.Errorf("space %s has changes that no server has confirmed, so revoked credentials may still be valid, and new ones may be refused",
 		rec.Space), remedy}

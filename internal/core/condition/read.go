@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -50,7 +51,8 @@ type Finding struct {
 // String returns the finding as one line.
 func (f Finding) String() string {
 	if f.Remedy == "" {
-		return "the condition " + f.Condition.String() + " could not be read: " + f.Err.Error()
+		unread := "the condition " + f.Condition.String() + " could not be read: " + f.Err.Error()
+		return strings.TrimSuffix(unread+"; "+exit.Advice(f.Err), "; ")
 	}
 	return f.Err.Error() + "; " + f.Remedy
 }

@@ -46,6 +46,10 @@ func Adopt(s *space.Space) (*space.Change, error) {
 		since = time.Unix(min(since.Unix(), a.Claims.IssuedAt), 0)
 		action := provision.Action{Kind: provision.KindAccount, Name: s.AccountLabel(name), Account: name, Action: provision.Update,
 			Diff: []string{"gets this directory's permissions, and keeps all revocations"}}
+		if errors.Is(s.Dir.CheckCurrent(a, serverJWTs), keydir.ErrBlocked) {
+			action.Diff = append(action.Diff, "admits its users again, although another copy has closed it for a move or restore",
+				"if the space now runs on other servers too, the messages of the two will differ")
+		}
 		newest, _ := s.Dir.Newest(a, serverJWTs, s.Env.Now())
 		for _, key := range sorted.Keys(a.Claims.SigningKeys) {
 			if newest != "" && !keydir.ListsSigningKey(newest, key) {

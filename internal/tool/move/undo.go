@@ -29,10 +29,13 @@ func (m *Move) Undo() (*space.Change, error) {
 		return nil, exit.Refused(fmt.Errorf("the URL of space %s was already switched to the target, which may have messages that the source lacks", m.name),
 			fmt.Sprintf("finish this move, then move back: cotalctl space move %s --dir %s --to %s --url URL", m.name, show.Arg(m.To.Dir), show.Arg(m.From.Dir)))
 	}
-	return m.change(m.undo, action(stepOpen, provision.Update, "the source accepts clients, and plane and services resume the space"), clear), nil
+	change := m.change(nil, action(stepOpen, provision.Update, "the source accepts clients, and plane and services resume the space"), clear)
+	change.Apply = func() error { return m.undo(change.Plan) }
+	return change, nil
 }
 
-func (m *Move) undo() error {
+// undo reopens the source, and clears the target. If the target cannot be cleared, it takes that step out of the plan, where it is the last.
+func (m *Move) undo(plan *provision.Plan) error {
 	// Remove the copy before writing the record, because the copy may have filled the disk.
 	if err := errors.Join(m.removeCopy(), m.goTo(undoing)); err != nil {
 		return err
@@ -51,6 +54,7 @@ func (m *Move) undo() error {
 	}
 	if err := m.giveUp(); err != nil {
 		m.note("warning: the target keeps a closed copy until this command is run again with --to %s: %s", show.Arg(m.To.Dir), err)
+		plan.Actions = plan.Actions[:len(plan.Actions)-1]
 	}
 	return files.Remove(m.files.path(".json"))
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/condition"
@@ -28,7 +29,7 @@ func (c *Case) Conditions(evidence condition.Facts) condition.Set {
 }
 
 // addConditions adds the directory's conditions to a report. If the servers' JWTs differ from the directory's, it also checks whether another copy
-// of the directory has written them.
+// of the directory has written them. If they do not differ, it ends the condition not-pushed.
 func (r *Rounds) addConditions(ctx context.Context, report *doctor.Report) {
 	var evidence condition.Facts
 	if r.space != nil && r.space.dir != nil {
@@ -48,11 +49,18 @@ func (r *Rounds) addConditions(ctx context.Context, report *doctor.Report) {
 				evidence.Compared = false
 			}
 		}
+		if evidence.InSync && report.ExitCode() == exit.CodeClean { // so that commands which ask no server agree with this report
+			keydir.NotPushedFlag.Set(r.dir, r.space.name, false)
+		}
 	}
 	for _, f := range r.Conditions(evidence) {
+		f.Remedy = cmp.Or(f.Remedy, exit.Advice(f.Err))
 		report.Conditions = append(report.Conditions, doctor.Condition{Name: f.Condition.String(), Text: f.Err.Error(), Remedy: f.Remedy})
-		if f.Condition == condition.Superseded || f.Condition == condition.Migrating {
+		switch f.Condition {
+		case condition.Superseded, condition.Migrating:
 			replacePushHints(report, f)
+		case condition.ApplyUnfinished:
+			qualifyAbsentStreams(report)
 		}
 	}
 }
@@ -62,6 +70,15 @@ func replacePushHints(report *doctor.Report, f condition.Finding) {
 	for i, c := range report.Checks {
 		if c.Status == doctor.Fail && c.ID >= "D021" && c.ID <= "D025" {
 			report.Checks[i].Hint = f.Remedy
+		}
+	}
+}
+
+// qualifyAbsentStreams adds to the hint for each absent stream that an unfinished apply may never have made it.
+func qualifyAbsentStreams(report *doctor.Report) {
+	for i, c := range report.Checks {
+		if c.Status == doctor.Fail && c.ID == "D030" {
+			report.Checks[i].Hint = "if the stream is new in the policy, the unfinished apply has not made it yet; otherwise " + c.Hint
 		}
 	}
 }
