@@ -3,6 +3,7 @@ package keydir
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"path/filepath"
@@ -155,21 +156,28 @@ func issuedUser(file string) string {
 }
 
 // Issued returns the records of a space's unexpired credentials: first the listed users' records, then the others by expiry and user.
-// If the file of a record is damaged, it returns the other records with an [ErrDamaged].
+// If a file is damaged, it returns the other records with an [ErrDamaged].
 func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
+	records, _, err := IssuedAndUnread(d, space, now)
+	return records, err
+}
+
+// IssuedAndUnread is like [Dir.Issued]. It also returns the user keys of the damaged files in issued/, which their names give.
+func IssuedAndUnread(d *Dir, space string, now time.Time) (records []Issued, unread []string, err error) {
 	if err := checkName("space", space); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	names, err := d.list(issuedRel(space))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	listedUsers, err := d.Roster(space)
-	if err != nil {
-		return nil, err
+	records = []Issued{}
+	listedUsers, damage := d.Roster(space)
+	if damage == nil {
+		records = append(records, slices.DeleteFunc(listedUsers.Records(), func(i Issued) bool { return i.Expires < now.Unix() })...)
+	} else if !errors.Is(damage, ErrDamaged) {
+		return nil, nil, damage
 	}
-	out := append([]Issued{}, slices.DeleteFunc(listedUsers.Records(), func(i Issued) bool { return i.Expires < now.Unix() })...)
-	var damage error
 	for _, n := range names {
 		expires, ok := issuedExpiry(n)
 		if !ok || expires < now.Unix() {
@@ -181,13 +189,13 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 		if there && (i.User != issuedUser(n) || i.Expires != expires) {
 			err = fmt.Errorf("%s: the record of user %s does not match the name of the file", d.join(rel), i.User)
 		}
-		switch {
-		case err != nil && damage == nil: // report only the first unreadable record
-			damage = exit.Failed(damageError{fmt.Errorf("the record of a credential cannot be read: %w", err)},
-				"repair the file, or copy it from a backup; or run cotalctl revoke "+show.Arg(issuedUser(n))+", and then delete the file")
-		case err == nil && there: // a record that is not there has expired, and was just deleted
-			out = append(out, i)
+		if err != nil {
+			unread = append(unread, issuedUser(n))
+			damage = cmp.Or(damage, exit.Failed(damageError{fmt.Errorf("the record of a credential cannot be read: %w", err)},
+				"repair the file, or copy it from a backup; or run cotalctl revoke "+show.Arg(issuedUser(n))+", and then delete the file"))
+		} else if there { // a record that is not there has expired, and was just deleted
+			records = append(records, i)
 		}
 	}
-	return out, damage
+	return records, unread, damage
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -18,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
-// changeOf plans a revocation set that no other command can alter before it is applied.
+// changeOf plans a revocation set that does not depend on the listed users, and so need not be built again under the lock.
 func changeOf(s *space.Space, set keydir.RevocationSet) (*space.Change, error) {
 	plan, err := planOf(s, set)
 	if err != nil {
@@ -119,12 +120,20 @@ func storeAndPush(s *space.Space, resolve func() (resolved, error)) error {
 	}
 	systemNotStored := servers.Result.SystemAhead && writer.RevokesInSystem() // SystemAhead: the servers have a later system account
 	notStored := servers.Result.Superseded != nil || systemNotStored
-	if revokesAny && notStored {
+	switch {
+	case revokesAny && errors.Is(servers.Result.Superseded, keydir.ErrBlocked):
+		fmt.Fprintln(s.Env.Notes, "cotalctl: note: only these servers have the revocation; if the space has moved, its new servers still admit the user")
+	case revokesAny && notStored:
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: %s is out of date, so only the servers have the revocation; "+
 			"the next run from the current copy records it\n", show.Path(s.Request.Dir))
 	}
-	if writer.Damage != nil {
-		return fmt.Errorf("the revocation is pushed to the running servers, but the directory's accounts cannot take it yet: %w", writer.Damage)
+	return unfinished(writer.Damage)
+}
+
+// unfinished returns the error of a revocation that has gone on without a damaged file, or nil if damage is nil.
+func unfinished(damage error) error {
+	if damage == nil {
+		return nil
 	}
-	return nil
+	return exit.Failed(fmt.Errorf("the revocation may be incomplete, and must be run again after a repair: %w", damage), exit.Advice(damage))
 }

@@ -92,7 +92,7 @@ func Users(s *space.Space, all []*Revocation, account string, stop bool) (*space
 	}
 	// The change is "unlogged" because storeAndPush writes the log entry itself.
 	change := s.UnloggedChange(plan, func() error {
-		if err := storeAndPush(s, resolveAgain); err != nil {
+		if err := cmp.Or(storeAndPush(s, resolveAgain), unfinished(atPlan.listUnread)); err != nil {
 			return err
 		}
 		keydir.WarnOfRevocations(s.Env.Notes, s.Dir, s.Name, s.Servers.MaxPayload())
@@ -151,7 +151,7 @@ func conclude(s *space.Space, r *Revocation, everywhere bool) error {
 	case allRevoked && isStored(s):
 		const secretsToo = false // the principals' secrets stay valid
 		return space.EndUnrecordedPeriod(s, secretsToo)
-	case !r.target.named: // a key, a file or "*" does not depend on the records
+	case !r.target.named: // a key, a file or "*" is revoked even if its record cannot be read
 		return nil
 	case r.target.unread != nil: // a record could not be read, and it may be this user's
 		return exit.Refused(fmt.Errorf("%s, but %w", done, r.target.unread), exit.Advice(r.target.unread))

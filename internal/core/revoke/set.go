@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 )
 
@@ -31,7 +32,8 @@ func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, acco
 	byUser[jwt.All] = known
 	add := func(acc *keydir.Account, user string) {
 		incomplete := superseded || mayLackRecords // a valid credential may be missing from the records
-		if at, needed := revocationIn(s, acc, user, byUser[user], incomplete); needed {
+		at, needed := revocationIn(s, acc, user, byUser[user], incomplete)
+		if needed || slices.Contains(t.unreadKeys, user) {
 			if set.Users[acc.Public] == nil {
 				set.Users[acc.Public] = jwt.RevocationList{}
 			}
@@ -52,6 +54,12 @@ func revocationsOf(s *space.Space, t revokeTarget, records []keydir.Issued, acco
 	for _, i := range known {
 		if _, named := slices.BinarySearch(t.users, i.User); (allUsers || named) && s.SignedBySystemKey(i) {
 			add(system, i.User)
+		}
+	}
+	hasSystemUsers := len(keydir.ScopesByRole(system.Claims, record.SystemRole(s.Name, ""))) > 0
+	for _, user := range t.unreadKeys {
+		if _, named := slices.BinarySearch(t.users, user); (allUsers || named) && hasSystemUsers {
+			add(system, user)
 		}
 	}
 	return set, nil

@@ -32,6 +32,8 @@ type revokeTarget struct {
 	unsure []keydir.Issued // credentials that may belong to the named user; they are not revoked
 	named  bool            // the argument is a name, which covers only the keys on record
 	unread error           // the error of an unreadable record, which may be a further credential of the name
+
+	unreadKeys []string // all user keys of the space whose records are damaged, and which may so be in any account
 }
 
 // resolver finds the users that an argument stands for. It reads the accounts once, however many users are revoked.
@@ -39,8 +41,11 @@ type resolver struct {
 	space       *space.Space
 	chosen      []string // the names of the accounts to revoke in
 	records     []keydir.Issued
-	unread      error          // why records lacks a credential; a key, a file and "*" are revoked without it
 	listedUsers *keydir.Roster // the users whom the policy lists
+
+	unread     error    // why records lacks a credential
+	unreadKeys []string // the user keys whose records are damaged
+	listUnread error    // why listedUsers is empty; their keys are then unknown
 
 	named     []keydir.Issued // the credentials that have a name; includes expired ones of listed users, because apply would renew them
 	users     func() *minted.Users
@@ -48,13 +53,11 @@ type resolver struct {
 }
 
 func newResolver(s *space.Space, chosen []string) (*resolver, error) {
-	listed, unread := s.Dir.Roster(s.Name)
-	var records []keydir.Issued
-	if unread == nil {
-		records, unread = s.Dir.Issued(s.Name, s.Env.Now())
-	} else {
+	listed, listUnread := s.Dir.Roster(s.Name)
+	if listUnread != nil {
 		listed = &keydir.Roster{}
 	}
+	records, unreadKeys, unread := keydir.IssuedAndUnread(s.Dir, s.Name, s.Env.Now()) // it reads the listed users too
 	if unread != nil && !errors.Is(unread, keydir.ErrDamaged) {
 		return nil, unread
 	}
@@ -63,7 +66,8 @@ func newResolver(s *space.Space, chosen []string) (*resolver, error) {
 		return nil, err
 	}
 	hasName := func(i keydir.Issued) bool { return i.Name != "" || i.Alias != "" }
-	return &resolver{space: s, chosen: chosen, records: records, unread: unread, listedUsers: listed, accountOf: accountOf,
+	return &resolver{space: s, chosen: chosen, records: records, listedUsers: listed, accountOf: accountOf,
+		unread: unread, unreadKeys: unreadKeys, listUnread: listUnread,
 		named: slice.Filter(append(listed.Records(), records...), hasName),
 		users: sync.OnceValue(func() *minted.Users { return minted.UsersOf(s.Contract, records) })}, nil
 }
@@ -91,6 +95,7 @@ func (r *resolver) resolveAll(all []*Revocation, stop bool) (union revokeTarget)
 		union.given = append(union.given, rev.target.given...)
 	}
 	union.users = sorted.Set(union.users)
+	union.unreadKeys = r.unreadKeys
 	return union
 }
 
@@ -114,7 +119,7 @@ func (r *resolver) targetOf(arg string) (revokeTarget, error) {
 	case err != nil || len(t.users) > 0:
 		return t, err
 	case r.unread != nil: // the name may be in a record that could not be read
-		return revokeTarget{}, r.unread
+		return revokeTarget{}, exit.Refused(fmt.Errorf("no readable record has the name %q: %w", arg, r.unread), exit.Advice(r.unread))
 	case fileErr != nil: // arg looks like a path, but there is no such file
 		return revokeTarget{}, exit.Failed(fileErr, "no unexpired credential on record has that name either; "+r.unknownNameHint(arg))
 	}
