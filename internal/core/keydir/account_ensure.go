@@ -30,10 +30,11 @@ func (d *Dir) EnsureAccount(s AccountSpec) (*Account, Change, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	if next.text == "" { // the JWT stays as it is
+	if next.text == "" { // the JWT stays as it is, so the caller may lack the lock; only note which signing keys must stay removed
 		return old, None, errors.Join(d.recordUntrusted(s, old), d.removeIfLocked(pendingRel(s)))
 	}
-	// Write the records before the JWT, which is the commit point.
+	// Write two records before the JWT, which is the commit point: the revocations that leave the JWT because "*" covers them, and which
+	// entries came from other writers.
 	if err := d.writeCovered(old, next.covered, next.expired); err != nil {
 		return nil, "", err
 	}
@@ -127,7 +128,9 @@ func (d *Dir) PlanAccount(s AccountSpec) (AccountPlan, error) {
 		return AccountPlan{}, err
 	}
 	signsNothing := next.text == "" || next.Adopt
-	if signsNothing || s.Keep { // Keep adds only revocations and keys, which may use the room that CheckSize reserves
+	// An ssh-agent signs only messages up to a certain size. CheckSigner refuses an account that leaves no room there for later revocations.
+	// A spec with Keep changes nothing but revocations and keys, so it may use that room.
+	if signsNothing || s.Keep {
 		return next.AccountPlan, nil
 	}
 	var claims struct {

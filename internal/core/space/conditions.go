@@ -69,19 +69,19 @@ func (s *Space) Conditions(kind condition.Kind) (warnings condition.Set, err err
 	return condition.Read(f, kind, condition.Warn), nil
 }
 
-// warnUnrepaired names the conditions that the command would have ended, if it had run to its end.
+// warnUnrepaired names the conditions that the command would have ended, if it had run to its end, and those that it checks only at its end.
 func (s *Space) warnUnrepaired() {
 	if !s.checked {
 		return
 	}
-	f := condition.OfDirectory(s.Dir, s.Env.Now(), strings.Fields(s.Name)...)
+	f := condition.OfDirectory(s.Dir, s.Env.Now(), strings.Fields(s.Name)...) // without a name: all spaces
 	f.Serving = s.Facts().Serving
 	condition.Read(f, s.Servers.kind, condition.Repair, condition.WarnAfter).Warn(s.Env.Notes)
 }
 
 // CompareRevisions fails with [keydir.ErrSuperseded] if another copy of the directory has changed an account of the space on the servers.
 // With allSpaces it compares the accounts of the whole directory. It skips damaged accounts, which the plan reports if it needs them.
-// It also notes for [Space.Facts] whether the servers have all that the directory's accounts say.
+// It also notes for [Space.Facts] whether a change that is flagged as not pushed has reached the servers.
 func (s *Space) CompareRevisions(allSpaces bool) error {
 	if !s.Provisioned() || s.Recorded.Away != "" { // the servers have the JWTs that block a migrating space
 		return nil
@@ -92,17 +92,17 @@ func (s *Space) CompareRevisions(allSpaces bool) error {
 	}
 	all, _ := read()
 	var superseded error
-	inSync := keydir.NotPushedFlag.IsSet(s.Dir, s.Name) // it matters only while a change is flagged as not pushed
+	flagIsStale := keydir.NotPushedFlag.IsSet(s.Dir, s.Name) // stays true if the servers have the change that is flagged as not pushed
 	for _, a := range all {
 		onServers, err := s.Servers.JWTsOf(a.Public)
 		if err != nil {
 			return err
 		}
-		inSync = inSync && !slices.ContainsFunc(onServers, func(token string) bool { return differs(a, token) })
+		flagIsStale = flagIsStale && !slices.ContainsFunc(onServers, func(token string) bool { return differs(a, token) })
 		superseded = cmp.Or(superseded, s.Dir.CheckCurrent(a, onServers))
 	}
 	s.Servers.noteComparison(superseded)
-	s.Servers.inSync = inSync && s.Servers.compared
+	s.Servers.inSync = flagIsStale && s.Servers.compared
 	return superseded
 }
 
@@ -132,7 +132,7 @@ func (v *Servers) NotePushed() {
 // reachesRecorded is false if the command has only the directory's own broker, although earlier runs have used other servers. That broker
 // has loaded the directory's accounts, so it says nothing about those servers.
 func reachesRecorded(v *Servers) bool {
-	if v.Broker == nil && v.own == nil {
+	if v.Broker == nil && v.own == nil { // that broker runs neither in this process nor in another
 		return true
 	}
 	missed, err := unreached(v)
@@ -153,8 +153,8 @@ func unreached(v *Servers) (missed []string, err error) {
 	return missed, err
 }
 
-// reach says which broker the command goes to. The server that runs on the directory is OwnBroker only if it is not in a cluster. A stock
-// nats-server may be in one, so it counts as AsAsked until a connection has shown that it is not.
+// reach says which broker the command goes to; AsAsked means that nothing suggests the wrong one. The server that runs on the directory is
+// OwnBroker only if it is not in a cluster. A stock nats-server may be in one, until a connection has shown that it is not.
 func (v *Servers) reach() condition.Reach {
 	switch {
 	case v.Dialer == nil || v.Req.Offline || v.Req.Server != "": // the space is not attached yet, or the user has chosen with a flag
@@ -173,7 +173,7 @@ func checkOffline(v *Servers, kind condition.Kind) error {
 	if !v.Req.Offline {
 		return nil
 	}
-	changesTrust := condition.RuleOf(condition.NoConfiguredServer, kind) != condition.Ignore
+	changesTrust := condition.RuleOf(condition.NoConfiguredServer, kind) != condition.Ignore // only such commands must reach every server
 	if v.own != nil && changesTrust {
 		return exit.Usage(fmt.Errorf("--offline cannot be used while a broker runs on %s: %s", show.Path(v.Req.Dir), connect.Redacted(v.url)),
 			"omit --offline, so that this broker gets the change")

@@ -42,9 +42,7 @@ func (v *Servers) remember(urls string) error {
 			k.Stores = slice.AppendNew(k.Stores, o.Store)
 		}
 		if v.searched { // add the servers that this run has found
-			expected := v.Set.Roll()
-			expected.Memory = k.Memory
-			k.Memory = expected.Remembered()
+			k.Memory = remember(k.Memory, v.Set.Roll())
 		}
 	}
 	// Try the edit in memory first, so that the lock is taken only if something changes.
@@ -69,7 +67,7 @@ func addressesToRecord(v *Servers, known keydir.Known, urls string) (fresh []key
 		return nil, nil
 	}
 	running, err := v.Dir.RunningBroker(v.Env.Context)
-	onlyOne := len(v.Reached()) < 2 && len(v.Set.Roll().Strangers) == 0 // a stranger is a server that admits no user of this operator
+	onlyOne := len(v.Reached()) < 2 && len(v.Set.Roll().Strangers) == 0 // strangers are linked servers of other operators
 	isOwnBroker := running != nil && v.connected[running.ServerID] != ""
 	if isOwnBroker && onlyOne {
 		return nil, nil
@@ -87,7 +85,7 @@ func (v *Servers) NoteSilent() error {
 	if err != nil || v.Set == nil {
 		return err
 	}
-	if v.Req.stated.Servers > 0 || v.Set.Roll().HasGaps() { // the user has stated the number of servers, or one is known to be missing
+	if v.Req.stated.Servers > 0 || v.Set.Roll().HasGaps() { // a missing server is then an error, and needs no note
 		return nil
 	}
 	configured := slice.Filter(known.Servers, func(at keydir.Server) bool { return at.By == keydir.ByConfig })
@@ -97,7 +95,7 @@ func (v *Servers) NoteSilent() error {
 	for _, addresses := range [][]string{fromConfigs, fromURLs} {
 		// If the push has reached as many servers as a list has addresses, none is taken to be missing, even if an address does not answer.
 		if len(addresses) > len(v.Result.Servers) {
-			silent = sorted.Set(silent, slices.DeleteFunc(addresses, v.Set.Greets))
+			silent = sorted.Set(silent, slices.DeleteFunc(addresses, v.Set.Greets)) // Greets: a server answers there
 		}
 	}
 	for _, at := range silent {
@@ -114,10 +112,16 @@ func (v *Servers) NoteSilent() error {
 func RememberServers(env *Env, d *keydir.Dir, expected census.Roll) error {
 	return WriterOf(env, d, noSpace, recordWait).Update(env.Context, func(accounts.Locked) error {
 		return keydir.EditKnown(d, func(k *keydir.Known) {
-			expected.Memory = k.Memory
-			k.Memory = expected.Remembered()
+			k.Memory = remember(k.Memory, expected)
 		})
 	})
+}
+
+// remember adds the servers that have answered in this run to those that later runs must reach. Unlike Known.Servers, which has the
+// addresses that users have given, a Memory has the servers that were seen to run.
+func remember(known census.Memory, answered census.Roll) census.Memory {
+	answered.Memory = known
+	return answered.Remembered()
 }
 
 // recordWait is how long a small edit of the records waits for a lock.

@@ -96,7 +96,7 @@ func (s *Space) resolve(recorded record.Record) (err error) {
 	if !filepath.IsAbs(s.Info.Contract) { // a built-in contract or an applied policy has no files to store
 		return nil
 	}
-	next := record.OrStored(record.Record{SpaceInfo: s.Info, Dir: recorded.Dir, Space: s.Name})
+	next := record.OrStored(record.Record{SpaceInfo: s.Info, Dir: recorded.Dir, Space: s.Name}) // the stored copy, if the files are missing
 	var policy bool
 	if s.texts, policy = record.ContractFiles(next.Contract); len(s.texts) > 0 {
 		s.Version = keydir.ContractVersion(s.texts, policy)
@@ -114,7 +114,7 @@ func (s *Space) prepare() error {
 	if err := s.resolve(before); err != nil { // a wrong request must not make a directory
 		return err
 	}
-	if err := rehearse(s.Env, s.Request); err != nil {
+	if err := rehearse(s.Env, s.Request); err != nil { // nor must a first plan that would fail
 		return err
 	}
 	if s.joined, err = Join(s); err != nil {
@@ -162,7 +162,7 @@ func (s *Space) loadRecorded() error {
 // OpenDir makes the directory if it is missing, and locks it. With PlanOnly it makes nothing, and s.Dir is nil for a missing directory.
 func (s *Space) OpenDir() error {
 	var err error
-	if s.Env.batch.hasBroker() {
+	if s.Env.batch.hasBroker() { // an earlier command of this cotalctl batch has made the directory; Lock sets s.Dir
 		return s.Lock()
 	}
 	if s.Request.PlanOnly {
