@@ -333,7 +333,7 @@ func (c *spaceRestoreCmd) target(a *app.App, servers connect.Servers, name strin
 }
 
 func (c *spaceRestoreCmd) undo(a *app.App, servers connect.Servers) error {
-	err := transfer.UndoImport(a.Env(), c.target(a, servers, c.Name))
+	_, err := transfer.UndoImport(a.Env(), c.target(a, servers, c.Name))
 	if errors.Is(err, transfer.ErrNoImport) {
 		return exit.Refused(err, "--undo cannot remove a space that is in use")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
@@ -39,6 +40,20 @@ func (w *Writer) Revoke(ctx context.Context, build func() (keydir.RevocationSet,
 		return err
 	}
 	return keydir.AddWaiting(w.Dir, w.Space, w.revocationSet)
+}
+
+// OutlastRevokeAll reports whether the servers have revoked all users of one of the space's accounts in the last seconds, as another copy of
+// the directory can without this one's knowledge. It then waits until a new credential is dated after that revocation.
+func (w *Writer) OutlastRevokeAll(ctx context.Context) bool {
+	const lately = 5 * time.Second
+	all, _ := w.InOrder() // the caller has an error of its own to report
+	var latest int64
+	for _, a := range all {
+		serverJWTs, _ := w.ServerJWTs(ctx, a.Public)
+		latest = max(latest, keydir.Revocations(w.Dir.Signed(a.Public, serverJWTs), w.Now())[a.Public][jwt.All])
+	}
+	wait := time.Unix(latest+1, 0).Sub(w.Now())
+	return wait > -lately && retry.Sleep(ctx, max(wait, 0)) == nil
 }
 
 // RevokesInSystem reports whether this run revokes a user of the system account.

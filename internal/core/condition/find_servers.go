@@ -65,6 +65,9 @@ func HasNamedServers(d *keydir.Dir) (bool, error) {
 func noServer(f Facts, kind Kind) error           { return missedServers(f, kind, NoServer) }
 func noConfiguredServer(f Facts, kind Kind) error { return missedServers(f, kind, NoConfiguredServer) }
 
+// NameServers is the remedy for a command that reaches no server.
+const NameServers = "name them with --server URL[,URL…]"
+
 // missedServers finds the condition c for a command that reaches no server. At most one of the two holds: NoServer if an earlier run has named
 // servers with --server, or else NoConfiguredServer. The servers of broker config count only for a kind that does not ignore NoConfiguredServer.
 func missedServers(f Facts, kind Kind, c Condition) error {
@@ -85,21 +88,20 @@ func missedServers(f Facts, kind Kind, c Condition) error {
 	}
 	dir := show.Path(f.Dir.Path())
 	fact := fmt.Errorf("no server runs on %s, and these servers would not get the change: %s", dir, strings.Join(missed, ", "))
-	const nameThem = "name them with --server URL[,URL…]"
 	switch kind {
 	case View:
 		return holds{fmt.Errorf("no broker is running on %s", dir), "name its servers with --server " + show.Word(strings.Join(missed, ","))}
 	case Backup, Move:
-		return holds{fmt.Errorf("no server runs on %s, and its streams are on %s", dir, strings.Join(missed, ", ")), nameThem}
+		return holds{fmt.Errorf("no server runs on %s, and its streams are on %s", dir, strings.Join(missed, ", ")), NameServers}
 	case Restore: // space restore and space move have no --offline
-		return holds{fact, nameThem}
+		return holds{fact, NameServers}
 	case Apply:
-		return holds{fact, nameThem + ", or change only the directory with --offline"}
+		return holds{fact, NameServers + ", or change only the directory with --offline"}
 	case ReplaceSystem, ReplaceOperator:
-		return holds{fact, nameThem + "; or change only the directory with --offline, and then restart every server with " +
+		return holds{fact, NameServers + "; or change only the directory with --offline, and then restart every server with " +
 			"the output of cotalctl broker config"}
 	}
-	return holds{fact, nameThem + "; or change only the directory with --offline, and update them later: " + provisionCommand(f) + " --server URL"}
+	return holds{fact, NameServers + "; or change only the directory with --offline, and update them later: " + provisionCommand(f) + " --server URL"}
 }
 
 // provisionCommand returns provision space for the first space of the facts.

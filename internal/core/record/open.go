@@ -56,7 +56,10 @@ func OpenWith(open func(string) (*keydir.Dir, error), dir, name string) (*keydir
 		if err != nil {
 			return nil, Record{}, err
 		}
-		if len(names) != 1 {
+		if len(names) == 0 {
+			return nil, Record{}, exit.Usage(fmt.Errorf("there is no space in %s", show.Path(dir)), "provision, apply or restore one first")
+		}
+		if len(names) > 1 {
 			return nil, Record{}, exit.Usage(fmt.Errorf("--space is required, because there are %d spaces in %s", len(names), show.Path(dir)),
 				"name one of: "+strings.Join(names, ", "))
 		}

@@ -94,15 +94,19 @@ func (d *Dialer) checkPinned(nc *nats.Conn) error {
 // CheckAdmitted fails with [ErrPinned] if an external operator's servers refuse the users of one of the space's accounts.
 func (v *Servers) CheckAdmitted() error { return v.checkPinned(v.Primary.Doctor) }
 
-// connectAccount calls [Dialer.Connect], and explains the error if resolver_pinned_accounts has refused the login.
+// connectAccount calls [Dialer.Connect]. It retries a login that a revocation of all users has hit, and names resolver_pinned_accounts.
 func (v *Servers) connectAccount(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
 	conn, err := v.Connect(ctx, account, profile, in)
-	if err != nil && errors.Is(connect.Cause(err), nats.ErrAuthorization) {
-		if pinned := v.CheckAdmitted(); errors.Is(pinned, ErrPinned) {
-			return nil, pinned
-		}
+	if err == nil || !errors.Is(connect.Cause(err), nats.ErrAuthorization) {
+		return conn, err
 	}
-	return conn, err
+	if v.writer.OutlastRevokeAll(ctx) {
+		return v.Connect(ctx, account, profile, in)
+	}
+	if pinned := v.CheckAdmitted(); errors.Is(pinned, ErrPinned) {
+		return nil, pinned
+	}
+	return nil, err
 }
 
 // refusesUser reports whether any server at the dialer's URLs refuses a new user of an account.

@@ -239,26 +239,27 @@ func beginOpening(s *space.Space, progress *keydir.Restoring) error {
 // ErrNoImport says that a space has no unfinished restore.
 var ErrNoImport = errors.New("no unfinished restore")
 
-// UndoImport removes everything that an unfinished restore created. It fails once clients may have been admitted.
-func UndoImport(env *space.Env, req space.Request) error {
+// UndoImport removes everything that an unfinished restore created, and returns the names of the servers.
+// It fails once clients may have been admitted.
+func UndoImport(env *space.Env, req space.Request) (servers []string, err error) {
 	noRestore := exit.Refused(fmt.Errorf("space %s has %w", req.Name, ErrNoImport), "")
 	if rec, err := record.Read(req.Dir, req.Name); err != nil || rec.Away == "" {
-		return cmp.Or(err, noRestore)
+		return nil, cmp.Or(err, noRestore)
 	}
 	req.Away, req.Unread = true, true // open the space although it is migrating, and even if its contract does not load
 	s, err := space.Open(env, req, space.ToUndoRestore)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer s.Close()
 	progress, err := s.Dir.Restoring(s.Name)
 	switch {
 	case err != nil || progress == nil:
-		return cmp.Or(err, noRestore)
+		return nil, cmp.Or(err, noRestore)
 	case progress.Stage == keydir.RestoreOpening:
-		return exit.Refused(fmt.Errorf("space %s is restored, and clients may have used it", s.Name), "run the restore again to finish it")
+		return nil, exit.Refused(fmt.Errorf("space %s is restored, and clients may have used it", s.Name), "run the restore again to finish it")
 	}
-	return undo(s, progress)
+	return sorted.Values(ServerNames(s)), undo(s, progress)
 }
 
 // undo removes what a restore has created. A new space leaves the directory, but its accounts stay on the servers, blocked, because servers do not

@@ -8,6 +8,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/condition"
 	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/transfer"
@@ -75,7 +77,18 @@ func (m *Move) giveUp() error {
 	if ours, err := m.arriving(); !ours {
 		return err
 	}
-	return transfer.UndoImport(m.env, m.To)
+	servers, err := transfer.UndoImport(m.env, m.To)
+	m.told = sorted.Set(m.told, servers)
+	return atTarget(err)
+}
+
+// atTarget gives an error of the target the flag that names the target's servers, in place of --server.
+func atTarget(err error) error {
+	coded, _ := errors.AsType[*exit.Error](err)
+	if coded == nil || coded.Hint != condition.NameServers {
+		return err
+	}
+	return &exit.Error{Code: coded.Code, Err: coded.Err, Hint: "name them with --to-server URL[,URL…]"}
 }
 
 func (m *Move) release() error {

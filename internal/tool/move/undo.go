@@ -53,7 +53,8 @@ func (m *Move) undo(plan *provision.Plan) error {
 		return err
 	}
 	if err := m.giveUp(); err != nil {
-		m.note("warning: the target keeps a closed copy until this command is run again with --to %s: %s", show.Arg(m.To.Dir), err)
+		m.note("warning: the target keeps a closed copy: %s; to drop it, run this again with --to %s, and with --to-server URL if no broker "+
+			"runs on that directory", err, show.Arg(m.To.Dir))
 		plan.Actions = plan.Actions[:len(plan.Actions)-1]
 	}
 	return files.Remove(m.files.path(".json"))

@@ -22,22 +22,20 @@ func (c *Case) Conditions(evidence condition.Facts) condition.Set {
 	f := condition.OfDirectory(c.dir, c.env.Now(), strings.Fields(c.req.Space)...)
 	f.Compared = evidence.Compared
 	f.Superseded = evidence.Superseded
-	f.InSync = evidence.InSync
 	f.Reaches = evidence.Reaches
 	f.Serving = func() bool { return c.dir.Serving(c.env.Context) != nil }
 	return condition.All(f)
 }
 
 // addConditions adds the directory's conditions to a report. If the servers' JWTs differ from the directory's, it also checks whether another copy
-// of the directory has written them. If they do not differ, it ends the condition not-pushed.
+// of the directory has written them. It lists not-pushed even if they do not differ, because the doctor may not have reached every server.
 func (r *Rounds) addConditions(ctx context.Context, report *doctor.Report) {
 	var evidence condition.Facts
 	if r.space != nil && r.space.dir != nil {
 		const accountJWTCheck = "D021"
 		compared := slice.Filter(report.Checks, func(c doctor.Result) bool { return c.ID == accountJWTCheck })
 		differs := slices.ContainsFunc(compared, func(c doctor.Result) bool { return c.Status != doctor.Pass })
-		evidence.InSync = len(compared) > 0 && !differs
-		evidence.Compared = evidence.InSync
+		evidence.Compared = len(compared) > 0 && !differs
 		if differs && r.Conn.IsConnected() {
 			evidence.Superseded = r.superseded(ctx)
 		}
@@ -45,12 +43,8 @@ func (r *Rounds) addConditions(ctx context.Context, report *doctor.Report) {
 		if ownBroker != nil && ownBroker.ServerID == r.Conn.ConnectedServerId() && r.Conn.ConnectedClusterName() == "" {
 			evidence.Reaches = condition.OwnBroker
 			if named, _ := condition.HasNamedServers(r.dir); named { // the conditions report a file that cannot be read
-				evidence.InSync = false // this broker loads the directory's accounts, so it says nothing about those servers
-				evidence.Compared = false
+				evidence.Compared = false // this broker loads the directory's accounts, so it says nothing about those servers
 			}
-		}
-		if evidence.InSync && report.ExitCode() == exit.CodeClean { // so that commands which ask no server agree with this report
-			keydir.NotPushedFlag.Set(r.dir, r.space.name, false)
 		}
 	}
 	for _, f := range r.Conditions(evidence) {

@@ -184,7 +184,8 @@ func TestSpaceTransferSteps(t *testing.T) {
 			wantTransferRefused(t, target.Restore(target.KilledAt(n), r, 0), "killed")
 			note := cotaltest.Must(cotaltest.Must(keydir.Open(target.Dir))(t).Restoring("shop"))(t)
 			if note != nil {
-				cotaltest.OK(t, transfer.UndoImport(target.Env(), target.Request()))
+				_, err := transfer.UndoImport(target.Env(), target.Request())
+				cotaltest.OK(t, err)
 			}
 			if diff := cmp.Diff(before, files()); diff != "" {
 				t.Fatalf("files after write %d (-want +got):\n%s", n, diff)

@@ -39,22 +39,38 @@ func TestMessagesFitTheConditions(t *testing.T) {
 			states[condition.Migrating].enter(s)
 			return s.must("space move shop --undo DIR SERVER " + s.target("first"))
 		}, "drop what was copied", "the target keeps a closed copy"},
+		{"an undo lacks the target's servers", func(s *site) result {
+			states[condition.Migrating].enter(s)
+			s.must("space move shop --undo DIR SERVER")
+			return s.exits(3, "space move shop --undo --to @first DIR SERVER")
+		}, "name them with --to-server", "name them with --server"},
+		{"a second undo clears the target", func(s *site) result {
+			states[condition.Migrating].enter(s)
+			s.must("space move shop --undo DIR SERVER")
+			return s.must("space move shop --undo DIR SERVER " + s.target("first"))
+		}, "applied on first", "No running server"},
+		{"a copy from before a move revokes at the source", func(s *site) result {
+			s.deploy()
+			s.copyFolder(s.path("D"), s.path("old"))
+			s.must("space move shop DIR SERVER " + s.newTarget("T") + " --url " + s.servers["T"].ClientURL())
+			return s.exits(3, "revoke @"+leaver+" --dir @old SERVER")
+		}, "its new servers still admit the user", "the next run from the current copy records it"},
+		{"another copy has just revoked all users", func(s *site) result {
+			supersede(s)
+			revokeAll(s)
+			s.write("newer.yaml", policy)
+			return s.must("apply @newer.yaml --yes --out @creds --dir @newer SERVER")
+		}, "applied on", "refuses the credential"},
 		{"an unfinished apply has not made a stream", func(s *site) result {
 			states[condition.ApplyUnfinished].enter(s)
 			return s.exits(3, "doctor DIR SERVER")
 		}, "the unfinished apply has not made it yet", "hint: its messages are lost"},
-		{"the doctor has seen an offline change on the servers", func(s *site) result {
+		{"the doctor agrees with other commands after a restart with an offline change", func(s *site) result {
 			states[condition.NotPushed].enter(s)
 			s.restart(s.must("broker config DIR --name main --listen 127.0.0.1:-1 --store @main-store").stdout)
 			earlierIsOut(s)
-			s.must("doctor DIR SERVER")
-			return s.must("users DIR")
-		}, "web.ann", "no server has confirmed"},
-		{"the doctor has missed an offline change on the servers", func(s *site) result {
-			states[condition.NotPushed].enter(s)
-			s.exits(3, "doctor DIR SERVER")
-			return s.must("users DIR")
-		}, "no server has confirmed", "make them again"},
+			return s.must("doctor DIR SERVER")
+		}, "condition not-pushed", "make them again"},
 		{"a waiting revocation is damaged", func(s *site) result {
 			states[condition.RevocationWaits].enter(s)
 			waiting := natstest.Must(filepath.Glob(s.path("D/spaces/shop/denials/*.json")))(s)
