@@ -184,7 +184,12 @@ func TestSecretOutlivesKeys(t *testing.T) {
 		ann.Do(fmt.Sprint(`"ack": `, held))
 		heard[text("acknowledged")], heard[text("held")] = 1, 1
 		ann.WantHeard(heard)
-		if roster := rig.AsJSON(t, ben.Do(`"roster": true`).Roster); !strings.Contains(roster, `"status":"working"`) || !strings.Contains(roster, "reading") {
+		var roster string // a presence that has expired during the reconnect returns with the next heartbeat
+		natstest.Until(t, "ann to be present", func() bool {
+			roster = rig.AsJSON(t, ben.Do(`"roster": true`).Roster)
+			return strings.Contains(roster, `"name":"ann"`)
+		})
+		if !strings.Contains(roster, `"status":"working","activity":"reading"`) {
 			t.Errorf("%s: ann has lost her status: %s", commands, roster)
 		}
 	}
