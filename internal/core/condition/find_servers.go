@@ -88,13 +88,14 @@ func missedServers(f Facts, kind Kind, c Condition) error {
 	}
 	dir := show.Path(f.Dir.Path())
 	fact := fmt.Errorf("no server runs on %s, and these servers would not get the change: %s", dir, strings.Join(missed, ", "))
+	if kind == Restore && f.Online {
+		return holds{fact, NameServers}
+	}
 	switch kind {
 	case View:
 		return holds{fmt.Errorf("no broker is running on %s", dir), "name its servers with --server " + show.Word(strings.Join(missed, ","))}
 	case Backup, Move:
 		return holds{fmt.Errorf("no server runs on %s, and its streams are on %s", dir, strings.Join(missed, ", ")), NameServers}
-	case Restore: // space restore and space move have no --offline
-		return holds{fact, NameServers}
 	case Apply:
 		return holds{fact, NameServers + ", or change only the directory with --offline"}
 	case ReplaceSystem, ReplaceOperator:

@@ -19,9 +19,8 @@ import (
 // number of replicas already replace the recorded ones, so that a condition does not stop the command that repairs it.
 func (s *Space) Facts() condition.Facts {
 	v := &s.Servers
-	f := condition.Facts{Dir: s.Dir, Now: s.Env.Now(), PlanOnly: s.Request.PlanOnly, Resumes: s.Request.Away, Reaches: v.reach(),
-		InSync: v.inSync, Compared: v.compared,
-		Superseded: v.Result.Superseded, Serving: func() bool { return s.Dir.Serving(s.Env.Context) != nil }}
+	f := condition.Facts{Dir: s.Dir, Now: s.Env.Now(), PlanOnly: s.Request.PlanOnly, Resumes: s.Request.Away, Reaches: v.reach(), Online: v.online,
+		InSync: v.inSync, Compared: v.compared, Superseded: v.Result.Superseded, Serving: func() bool { return s.Dir.Serving(s.Env.Context) != nil }}
 	if rec := s.Recorded; rec.Contract != "" {
 		if s.Info.Contract != "" {
 			rec.Contract = s.Info.Contract

@@ -40,6 +40,7 @@ type traits struct {
 	kind            condition.Kind // decides which conditions of the deployment, such as a migration, forbid the command
 	noWait          bool           // the command waits for no other command and no slow server, and continues if the contract fails to load
 	needsAllServers bool           // the servers must be counted, even with --skip-doctor, and their clocks must agree
+	online          bool           // the command has no --offline
 	rekeys          bool           // the directory's key is being replaced, so the servers need not trust it
 }
 
@@ -52,11 +53,11 @@ var purposes = map[Purpose]traits{
 	ToRotate:          {kind: condition.Keys, needsAllServers: true},
 	ToReplaceSystem:   {kind: condition.ReplaceSystem, needsAllServers: true},
 	ToMove:            {kind: condition.Move, needsAllServers: true},
-	ToUndoRestore:     {kind: condition.Restore, needsAllServers: true},
+	ToUndoRestore:     {kind: condition.Restore, needsAllServers: true, online: true},
 	toInspect:         {kind: condition.Stores, noWait: true},
 	ToSetUpCallout:    {kind: condition.Apply, needsAllServers: true},
 	ToApply:           {kind: condition.Apply},
-	ToRestore:         {kind: condition.Restore, needsAllServers: true},
+	ToRestore:         {kind: condition.Restore, needsAllServers: true, online: true},
 	ToReplaceOperator: {kind: condition.ReplaceOperator, needsAllServers: true, rekeys: true},
 }
 

@@ -6,7 +6,7 @@
 //   - A shape (Expect.Shape) is the streams and consumers that a contract declares for one space. It is nil unless the directory has the space.
 //   - An enforcement is the input of check D046: how the servers and the callout differ from the policy, or why that is unknown.
 //   - Remedies are the parts from which hints build commands. Reach is the flags that lead cotalctl to the directory and the servers.
-//   - A fixture is a sample credential that a contract defines. A principal is a user of a Cotal space: an agent or a person.
+//   - A fixture is a sample credential that a contract defines. A principal is a user with a lifecycle: an agent or a person.
 package doctorinput
 
 // ClientName is the connection name of the doctor.
