@@ -37,6 +37,9 @@ var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
 	{Name: "foreign consumer: once fitted", Run: foreignConsumer(consumer{stream: "ORDERS", name: "theirs", filter: "orders.>", ofClient: true})},
 	{Name: "archive of a work queue", Run: archivedWorkQueue, Gaps: guarantee.On("the queue has lost", onContract, onDir, onState, onConf, onNsc)},
 	{Name: "rename with a source", Run: renamedWithSource, Gaps: guarantee.On("gets it again", onContract, onDir, onState, onConf, onNsc)},
+	{Name: "mirror of a lost stream", Run: mirrorOfLostStream, Gaps: guarantee.On("does not name COPY", onContract, onDir, onState, onConf, onNsc)},
+	{Name: "adopted source", Run: adoptedSource, NotApplicable: guarantee.On("it adopts no stream", onContract),
+		Gaps: guarantee.On("has lost its filter", onDir, onState, onConf, onNsc)},
 }}
 
 func limit(key string, value any) func(*site) {
@@ -220,5 +223,33 @@ func renamedWithSource(t *guarantee.T, s *site) {
 	natstest.Until(t, "the copy of the message", func() bool { return s.stores()["SALES"].State.Msgs == 1 })
 	if got := s.login("packer").takes("SALES.packing"); got != "" {
 		t.Violated("the reader has processed %s, and gets it again without consent", got)
+	}
+}
+
+// A stream in memory returns with the sequence 1 after a restart. Its mirror skips new messages until that passes the old position.
+func mirrorOfLostStream(t *guarantee.T, s *site) {
+	s.streams["ORDERS"]["storage"] = "memory"
+	s.streams["COPY"] = settings{"mirror": "ORDERS"}
+	s.deploy()
+	s.login("till").store("orders.eu")
+	natstest.Until(t, "the copy of the message", func() bool { return s.stores()["COPY"].State.Msgs == 1 })
+	s.stop()
+	s.start()
+	run := s.job().want(0, 3)
+	stores := s.stores()
+	if run.code == 0 && stores["ORDERS"].State.LastSeq < stores["COPY"].State.LastSeq {
+		checkNamed(t, run, "COPY")
+	}
+}
+
+// Another program's stream copies a part of ORDERS. A policy cannot state that filter.
+func adoptedSource(t *guarantee.T, s *site) {
+	s.deploy()
+	part := &nats.StreamSource{Name: "ORDERS", FilterSubject: "orders.eu"}
+	natstest.Must(s.path.stranger(s).AddStream(&nats.StreamConfig{Name: "EU", Sources: []*nats.StreamSource{part}}))(t)
+	s.streams["EU"] = settings{"sources": []string{"ORDERS"}}
+	s.change("--adopt", "EU").want(0, 3)
+	if s.stores()["EU"].Config.Sources[0].FilterSubject != part.FilterSubject {
+		t.Violated("without consent the source has lost its filter")
 	}
 }

@@ -38,6 +38,8 @@ var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
 	{Name: "live subscription", Run: liveSubscription, NotApplicable: keepsCredentials},
 	{Name: "connected user", Run: connectedUser, NotApplicable: keepsCredentials},
 	{Name: "connected user: among others", Run: connectedAmongOthers, NotApplicable: listsNoUsers},
+	{Name: "client outside the networks", Run: outsideNetworks, Gaps: guarantee.On("does not name disconnect", onDir, onState, onNsc),
+		NotApplicable: guarantee.ByPath{onContract: keepsCredentials[onContract], onConf: "a plain configuration has no limits for a user"}},
 }}
 
 // planAndChange carries the design out, and returns the plan that came before.
@@ -264,6 +266,17 @@ func connectedUser(t *guarantee.T, s *site) {
 		t.Fatal("the change has not ended the connection")
 	}
 	checkNamed(t, plan, "till.ann")
+	checkNamed(t, plan, "disconnect")
+}
+
+func outsideNetworks(t *guarantee.T, s *site) {
+	s.deploy()
+	s.login("till").control("news").connect()
+	s.profiles["till"].networks = []string{"10.0.0.0/8"}
+	plan := s.planAndChange()
+	if s.login("till").may("news") {
+		t.Fatal("the change has not locked the client out")
+	}
 	checkNamed(t, plan, "disconnect")
 }
 

@@ -43,6 +43,8 @@ func fitSuite() suite {
 			Gaps: guarantee.On("FIT, although a revoked person logs in", byOperator, byConf)},
 		{Name: "server without callout", Run: calloutOfEachServer, NotApplicable: guarantee.On("no file holds it", byMint, byList, byOperator, byPlane)},
 		{Name: "lost row", Run: lostRow, NotApplicable: withoutMatrix},
+		{Name: "row against an invariant", Run: rowAgainstInvariant, NotApplicable: guarantee.On("no process reads the matrix", byMint, byList, byConf),
+			Gaps: guarantee.On("FIT, although .* cannot log in", byOperator, byPlane)},
 		{Name: "reader loses its grant", Run: readerLosesGrant, NotApplicable: withoutOwnRules},
 		{Name: "plane loses a row", Run: planeLosesRow, NotApplicable: guarantee.On("it has no plane", byMint, byList, byOperator, byConf)},
 	}}
@@ -232,6 +234,17 @@ func lostRow(t *guarantee.T, h harness) {
 	if h.passesReview() && !getsReplies(h.admit("bob")) {
 		h.wantNoticed(t, "no agent can get a reply", "(?i)reply")
 	}
+}
+
+// rowAgainstInvariant lets agents publish outside their space. The team provisions that without an audit.
+func rowAgainstInvariant(t *guarantee.T, h harness) {
+	alice := h.startFit(setup{matrix: true, tokensOnly: true})
+	h.editMatrix(agentRows, `\z`, "- {id: AGENT-NOTES, profile: agent, publish: notes.seen, class: direct}\n")
+	if h.apply().code != 0 {
+		return
+	}
+	h.restartIssuer()
+	h.wantLoginOrNotice(t, alice, "invariant")
 }
 
 func readerLosesGrant(t *guarantee.T, h harness) {
