@@ -21,7 +21,7 @@ type Facts struct {
 	Now    time.Time
 
 	PlanOnly bool
-	Online   bool  // the command has no --offline
+	Online   bool  // the command is a restore; unlike --adopt, which is of the same kind, it has no --offline
 	Resumes  bool  // the command belongs to the move or restore that has marked the space
 	Reaches  Reach // which broker the command goes to
 

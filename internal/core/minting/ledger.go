@@ -36,8 +36,9 @@ func OfHost(c *contract.Contract, i keydir.Issued) bool {
 // ByPlane reports whether the plane issued a credential. The plane tags each credential with the user's key.
 func ByPlane(i keydir.Issued) bool { return slices.Contains(i.Tags, "credential:"+i.User) }
 
-// enterInLedger enters recorded host credentials in the plane's ledger before they are handed out (SPEC §13.1). If the ledger is
-// unreachable, it fails. But if the request sets Unledgered, as for a repair, or an older release enabled the plane, it only logs the credentials.
+// enterInLedger enters recorded host credentials in the plane's ledger before they are handed out, as §13.1 of the contract's specification
+// demands. An unreachable ledger is an error, with two exceptions in which the credentials are only logged: the request sets Unledgered, as a
+// repair does, or an older release has enabled the plane.
 func (m *run) enterInLedger(records []keydir.Issued) error {
 	if !m.record.Plane {
 		return nil

@@ -15,7 +15,7 @@
 //     or the storage does not answer. Such a run can push to the servers, but saves nothing except a pending revocation.
 //   - A broker is one server or one cluster. A link is the connection to one broker. The doctor is the package that checks running servers.
 //   - To mint is to sign a user's credential. The system credentials, in creds/, are cotalctl's own users in the system account.
-//   - The issuers are the services that mint: the auth callout, and the plane, which issues and revokes the credentials of principals.
+//   - The issuers are the services that mint: the auth callout, and the plane, which issues and revokes the credentials of agents and people.
 //   - A directory is a guest if its accounts are under an external operator, such as one that nsc manages. [Join] makes it a guest.
 //   - A condition is a lasting state that limits commands. One is that a space is migrating (Away): it has moved, or is being moved or restored.
 //   - A cutover switches a space to another contract. A lifecycle is the part of a contract that declares each user's durables and KV entries.

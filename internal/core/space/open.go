@@ -40,7 +40,7 @@ type traits struct {
 	kind            condition.Kind // decides which conditions of the deployment, such as a migration, forbid the command
 	noWait          bool           // the command waits for no other command and no slow server, and continues if the contract fails to load
 	needsAllServers bool           // the servers must be counted, even with --skip-doctor, and their clocks must agree
-	online          bool           // the command has no --offline
+	online          bool           // see [condition.Facts.Online]
 	rekeys          bool           // the directory's key is being replaced, so the servers need not trust it
 }
 
