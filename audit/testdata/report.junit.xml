@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites>
-  <testsuite id="0" name="cotalctl audit: generic" package="generic" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="104" failures="3" errors="0" skipped="1" time="0">
+  <testsuite id="0" name="cotalctl audit: generic" package="generic" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="105" failures="3" errors="0" skipped="1" time="0">
     <properties></properties>
     <testcase classname="generic.A001" name="A001 may publish or subscribe to everything" time="0"></testcase>
     <testcase classname="generic.A002" name="A002 can read the answers that others get: worker" time="0">
@@ -86,6 +86,7 @@
     <testcase classname="generic.A074" name="A074 the address of a route, gateway or hub lacks the login that is needed there" time="0"></testcase>
     <testcase classname="generic.A075" name="A075 an auth callout cannot be answered from the hub" time="0"></testcase>
     <testcase classname="generic.A076" name="A076 a connected user is in no file" time="0"></testcase>
+    <testcase classname="generic.A077" name="A077 the routes and gateways let JetStream elect two leaders" time="0"></testcase>
     <testcase classname="generic.A080" name="A080 a waiver has expired" time="0"></testcase>
     <testcase classname="generic.A081" name="A081 a waiver matches no finding" time="0"></testcase>
     <testcase classname="generic.A082" name="A082 an entry of the baseline matches no finding" time="0"></testcase>

@@ -153,10 +153,13 @@ type brokerConfigCmd struct {
 	BrokerFlags
 	Store  string `help:"Data directory of this server, made if missing. Each server of a cluster needs its own. Default: the space directory." placeholder:"DIR"`
 	Output string `short:"o" enum:"conf,helm" default:"conf" help:"Output format: conf, or helm for the values of the Helm chart of NATS."`
+	clusterFlags
 }
 
 func (brokerConfigCmd) Help() string {
-	return app.ExamplesInSpace("cotalctl broker config --listen 0.0.0.0:4222 > nats.conf") + "\n\n" +
+	return app.ExamplesInSpace("cotalctl broker config --listen 0.0.0.0:4222 > nats.conf",
+		"cotalctl broker config --name n1 --store n1 --cluster-name east --route-address 127.0.0.1:6221 "+
+			"--routes 127.0.0.1:6221,127.0.0.1:6222,127.0.0.1:6223 > n1.conf") + "\n\n" +
 		"nats-server -c nats.conf runs a server on it. The keys stay in the space directory, also with --store. " +
 		"Other commands need --server URL for a server that runs elsewhere or with --store."
 }
@@ -176,7 +179,8 @@ func (c *brokerConfigCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
-	opts.Store, opts.Detached = c.Store, a.Work.State != nil
+	opts.Store = c.Store
+	opts.Detached = a.Work.State != nil
 	text, err := c.text(a, d, opts)
 	if err != nil {
 		return err
@@ -193,15 +197,26 @@ func (c *brokerConfigCmd) run(a *app.App) error {
 	return nil
 }
 
-func (c *brokerConfigCmd) text(a *app.App, d *keydir.Dir, opts keydir.ServerOptions) ([]byte, error) {
+func (c *brokerConfigCmd) text(a *app.App, d *keydir.Dir, opts keydir.ServerOptions) (_ []byte, err error) {
 	if c.Output != "helm" {
 		if opts.Detached && c.Store == "" {
 			return nil, exit.Usage(errors.New("a server cannot keep its data in a shared state"), "name its folder with --store DIR, or use -o helm")
 		}
+		opts.Cluster, err = c.member(a, opts)
+		if err != nil {
+			return nil, err
+		}
+		onOtherMachine := opts.Cluster != nil && !onLoopback(opts.Cluster.Route)
+		opts.Detached = opts.Detached || onOtherMachine
 		return d.ServerConfig(opts)
 	}
 	if err := a.RefuseFlags("cannot be used with -o helm", "the chart has values of its own for that",
-		"listen", "name", "store", "websocket", "mqtt", "leafnodes", "broker-cert"); err != nil {
+		"listen", "name", "store", "websocket", "mqtt", "leafnodes", "broker-cert",
+		"route-address", "routes", "peer-ca", "peer-cert", "peer-key"); err != nil {
+		return nil, err
+	}
+	opts.Cluster, err = c.release(a)
+	if err != nil {
 		return nil, err
 	}
 	c.Listen = "0.0.0.0:4222" // as the chart does

@@ -51,6 +51,8 @@ type ServerOptions struct {
 	Cert, Key, ClientCA string
 	// Detached is for a server that cannot read the directory: the configuration then contains the operator's JWT, not its path.
 	Detached bool
+	// Cluster is nil for a single server.
+	Cluster *Cluster
 }
 
 func (o ServerOptions) withDefaults(operator string) ServerOptions {
@@ -101,10 +103,12 @@ func (d *Dir) settings(o ServerOptions) (s settings, err error) {
 	return s, err
 }
 
+// values are those of a Helm chart.
+type values = map[string]any
+
 // HelmValues returns values for the Helm chart of NATS. They preload the accounts as [Dir.ServerConfig] does: after a new operator, nothing
 // else replaces the JWTs in a server's resolver.
 func (d *Dir) HelmValues(options ServerOptions) (map[string]any, error) {
-	type values = map[string]any
 	o, err := d.settings(options)
 	preloads := values{d.SystemAccount(): o.system}
 	merge := values{operatorKey: o.operator, "system_account": d.SystemAccount(), "resolver_preload": preloads,
@@ -126,8 +130,11 @@ func (d *Dir) HelmValues(options ServerOptions) (map[string]any, error) {
 	resolver := values{"enabled": true, "merge": values{"type": "full", "allow_delete": false, "interval": "2s"}}
 	// The chart only reloads a changed configuration, but a server reads these two JWTs only at start. The annotation makes the pods restart.
 	trust := values{"cotalctl/trust": fmt.Sprintf("sha256:%.8x", sha256.Sum256([]byte(o.operator+o.system)))}
-	return values{"config": values{"jetstream": jetStream, "resolver": resolver, "merge": merge},
-		"podTemplate": values{"merge": values{"metadata": values{"annotations": trust}}}}, err
+	config := values{"jetstream": jetStream, "resolver": resolver, "merge": merge}
+	if o.Cluster != nil {
+		o.Cluster.addValues(config)
+	}
+	return values{"config": config, "podTemplate": values{"merge": values{"metadata": values{"annotations": trust}}}}, err
 }
 
 // ServerConfig returns a configuration that a stock nats-server runs unchanged. It has the listener, limits, operator, accounts, JetStream,
@@ -146,6 +153,9 @@ func (d *Dir) ServerConfig(options ServerOptions) ([]byte, error) {
 	fmt.Fprintf(&b, "server_name: %s\n", quote(o.ServerName))
 	fmt.Fprintf(&b, "listen: %s\n", quote(net.JoinHostPort(o.Host, strconv.Itoa(o.Port))))
 	o.writeListeners(&b)
+	if o.Cluster != nil {
+		o.Cluster.write(&b, o.Host)
+	}
 	fmt.Fprintf(&b, "max_control_line: %d\nmax_payload: %d\n", o.MaxControlLine, o.MaxPayload)
 	if o.MaxPayload > maxPayloadForDefaultPending {
 		fmt.Fprintf(&b, "max_pending: %d\n", 2*o.MaxPayload)

@@ -115,8 +115,8 @@ func (ctx *Context) Applying(hits []Hit) []Hit {
 var All = slices.SortedFunc(slices.Values(slices.Concat(
 	allowAllChecks, inboxChecks, wildcardChecks, jetStreamChecks, bucketChecks, systemChecks, uselessGrantChecks, deputyChecks, contractChecks,
 	userJWTChecks, scopedChecks, signerChecks, accountChecks, sharingChecks, unjudgedChecks, waiverChecks,
-	confLoginChecks, confSecretChecks, confServerChecks, confSettingChecks, agreementChecks, missingGrantChecks, coverageChecks, needsChecks,
-	expiryChecks,
+	confLoginChecks, confSecretChecks, confServerChecks, confSettingChecks, agreementChecks, layoutChecks, missingGrantChecks, coverageChecks,
+	needsChecks, expiryChecks,
 )), func(a, b *Check) int { return strings.Compare(a.Code, b.Code) })
 
 var noCheck = &Check{}

@@ -60,7 +60,7 @@ func TestTraits(t *testing.T) {
 	}
 	want := strings.Fields("A003 A008 A009 A010 A011 A012 A027 A031 A032 A035")
 	for _, c := range checks.All {
-		if c.Code >= "A040" && c.Code < "A070" || c.Code >= "A073" && c.Code <= "A076" || strings.HasPrefix(c.Code, "A09") { // accounts, operators and servers
+		if c.Code >= "A040" && c.Code < "A070" || c.Code >= "A073" && c.Code <= "A077" || strings.HasPrefix(c.Code, "A09") { // accounts, operators and servers
 			want = append(want, c.Code)
 		}
 	}

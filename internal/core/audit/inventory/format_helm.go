@@ -304,7 +304,7 @@ func (c *chart) addTLS(block *value, kind string) {
 	block.set("tls", c.amend(tls, v))
 }
 
-// addRoutes adds a route to each replica. More than nine would change no finding.
+// addRoutes adds a route to each replica. It stops at a number that no release has.
 func addRoutes(block, section *value) {
 	route := url.URL{Scheme: "nats"}
 	if urls := section.get("routeURLs"); urls.get("user").text() != "" && urls.get("password").text() != "" {
@@ -318,7 +318,7 @@ func addRoutes(block, section *value) {
 	block.set("name", section.scalar("nats"))
 	routes := &value{node: &yaml.Node{Kind: yaml.SequenceNode}, at: section.at}
 	replicas, _ := strconv.Atoi(section.get("replicas").text())
-	for i := range min(cmp.Or(replicas, 3), 9) {
+	for i := range min(cmp.Or(replicas, 3), 99) {
 		route.Host = fmt.Sprintf("nats-%d.nats-headless:%s", i, block.get("port").text())
 		routes.items = append(routes.items, section.scalar(route.String()))
 	}
