@@ -47,9 +47,10 @@ func nonEmpty(in ...string) []string {
 }
 
 const (
-	hintUnprovable = "pass --servers N: the answers do not prove how many servers there are"
-	hintUnnamed    = "start the missing servers, or a new one in the place of one that was removed; if there are none, correct the number or " +
-		"cluster name that --servers or --cluster states, or that was remembered"
+	hintUnprovable = "pass --servers N: the answers do not prove how many servers there are; count those that are cut off too, because a " +
+		"change on one side can undo a revocation on the other"
+	hintUnnamed = "start the missing servers, or a new one in the place of one that was removed; if there are none, correct the number or " +
+		"cluster name that --servers or --cluster states, or that was remembered; " + census.OnlyIfOff
 	hintNamed  = "a server in --server did not answer through this connection: list only servers of one broker, and check their routes"
 	hintFaults = "find out who sent these answers: only a server or an unrestricted system user can"
 )
@@ -99,16 +100,17 @@ func (j *judging) cluster(c *census.Cluster, faults []string) Result {
 func (j *judging) hintMissing(names []string) string {
 	const start = "start the missing servers"
 	if !slices.ContainsFunc(j.view.members, func(m *member) bool { return m.varz != nil && m.varz.meta() != nil }) {
-		return start + "; remove one that is gone for good from the others' routes"
+		return start + "; remove one that is gone for good from the others' routes; " + census.OnlyIfOff
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name, " ") }) // JetStream's text for an unknown name
 	noQuorum := func(m *member) bool {
 		return m.varz != nil && m.varz.meta() != nil && j.peersOf(m) <= m.varz.meta().Size/2
 	}
 	if slices.ContainsFunc(j.view.members, noQuorum) {
-		return start + "; too few are left to remove one, so start a new server under the name of one that is gone for good"
+		return start + "; too few are left to remove one, so start a new server under the name of one that is gone for good; " + census.OnlyIfOff
 	}
-	return start + "; if one is gone for good, its streams with one replica are lost, and this removes it: " + j.removal(names...)
+	return start + "; if one is gone for good, its streams with one replica are lost (" + census.OnlyIfOff + "), and this removes it: " +
+		j.removal(names...)
 }
 
 func agreed(sources []string) string {

@@ -30,17 +30,22 @@ type groupState struct {
 	short  bool       // fewer servers hold it than it has replicas
 }
 
-// judgeReplicas (D032) checks that every stream has a leader and enough healthy replicas.
+// judgeReplicas (D032) checks that every stream has a leader and enough healthy replicas, which have the same messages.
 func judgeReplicas(j *judging) []Result {
 	return j.perStore(wantReplicas, func(h *seenAccount, streams []*seenStream) finding {
 		f, n := finding{unseen: h.unseen}, len(streams)
 		var away []string
 		for _, s := range streams {
 			state, server := h.replicas(s)
+			how, differing := j.divergence(s)
 			switch {
 			case len(state.faults) > 0:
 				f.rows = append(f.rows, Result{Object: h.streamObject(s.name), Status: Fail, Server: at(server), Got: strings.Join(state.faults, "; "),
 					Hint: j.hintReplicas(h, s, state)})
+			case how != "":
+				f.rows = append(f.rows, Result{Object: h.streamObject(s.name), Status: Fail, Server: at(server), Got: "its replicas differ: " + how,
+					Hint: "readers get other messages after a change of the leader; find out which copy is right, and back the stores up. If it is the " +
+						"leader's, stop " + differing + ", move this stream's folder out of its store, and start it"})
 			case state.away.why != "":
 				away = append(away, s.name)
 				f.unseen = cmp.Or(f.unseen, state.away)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
@@ -227,7 +228,8 @@ func judgeLeader(j *judging) []Result {
 			return "led by " + meta.Leader, Pass, ""
 		}
 		if state := known.group(&Group{Leader: m.Name, Replicas: meta.Replicas}, 0); len(state.faults) > 0 {
-			return strings.Join(state.faults, "; "), Fail, "see the log of the named server; remove one that is gone for good: " + j.removal()
+			return strings.Join(state.faults, "; "), Fail,
+				"see the log of the named server; remove one that is gone for good (" + census.OnlyIfOff + "): " + j.removal()
 		}
 		return "leads " + textfmt.Count(len(meta.Replicas), "peer"), Pass, ""
 	})

@@ -104,10 +104,11 @@ func (e Expect) admits(kinds ...string) bool {
 }
 
 // judgeCertificates (D072) fails for an address of the connection at which the certificate does not pass. Clients that are given this
-// address check it in the same way.
+// address check it in the same way. It also fails for one that refuses the doctor's certificate. At an address that a server only
+// advertises, clients may have other certificates, so that is listed as not checked.
 func judgeCertificates(j *judging) (rows []Result) {
 	for _, id := range j.snap.Named {
-		if !id.Rejected && id.NotAfter.IsZero() {
+		if !id.Rejected && !id.Refuses && id.NotAfter.IsZero() {
 			continue
 		}
 		r := Result{Object: "address " + id.Address, Server: at(id.Found.Name), Status: Pass, Got: "accepted", Want: "a certificate that clients accept"}
@@ -116,7 +117,18 @@ func judgeCertificates(j *judging) (rows []Result) {
 			r.Got, _, _ = strings.Cut(id.Error, "; hint: ")
 			r.Hint = "renew the certificate of the server there, for this name and from the authority that the clients trust, then reload it"
 		}
+		if id.Refuses {
+			r.Status = Fail
+			r.Got = "it refuses the doctor's client certificate"
+			r.Want = "a server that accepts the clients' certificates"
+			r.Hint = "give that server the clients' authority as its ca_file, as the others have, then reload it"
+		}
 		rows = append(rows, r)
+	}
+	for _, m := range j.view.members {
+		if slices.ContainsFunc(j.snap.Identities, func(id Identity) bool { return id.Of == m.ID && id.Refuses }) {
+			j.unconfirmed("whether clients can connect, because the doctor's client certificate is refused by", m)
+		}
 	}
 	return rows
 }

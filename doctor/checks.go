@@ -97,6 +97,7 @@ func checks() []check {
 		{"D073", "subjects", judgeSubjects, 0},
 		{"D074", "use of stores", judgeStoreUses, 0},
 		{"D075", "expiry", judgeExpiries, general | local},
+		{"D076", "one JetStream group", judgeGroup, general},
 	}
 }
 

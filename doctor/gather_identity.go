@@ -33,6 +33,7 @@ type Identity struct {
 
 	NotBefore time.Time `json:"not_before,omitzero"` // the start of that certificate's life
 	Rejected  bool      `json:"rejected,omitempty"`  // the certificate at one of the connection's addresses has failed the verification
+	Refuses   bool      `json:"refuses,omitempty"`   // the server has ended the handshake, because it does not accept the doctor's certificate
 	Authority Expiry    `json:"authority,omitzero"`  // the first to expire among the authorities that vouch for that certificate
 }
 
@@ -128,7 +129,8 @@ func hostPort(address string) string {
 }
 
 // connect reads the INFO at a URL or an address, and disconnects. If the server requires TLS, it also verifies its certificate.
-func (id *Identity) connect(ctx context.Context, way greeting.Way, server string) error {
+func (id *Identity) connect(ctx context.Context, way greeting.Way, server string) (err error) {
+	defer func() { id.Refuses = refusesCertificate(err) }()
 	conn, i, err := way.Greet(ctx, server)
 	if err != nil {
 		return err
@@ -149,7 +151,22 @@ func (id *Identity) connect(ctx context.Context, way greeting.Way, server string
 		}
 	}
 	id.presents(secure.ConnectionState())
+	if done { // the server has sent its INFO after the handshake
+		return nil
+	}
+	// In TLS 1.3 the client is done before the server has judged its certificate. The server answers with an alert, or else closes too.
+	_ = secure.CloseWrite() // the alert can be read even if this fails
+	if _, err := secure.Read(make([]byte, 1)); refusesCertificate(err) {
+		return err
+	}
 	return nil
+}
+
+// refusesCertificate reports whether an error is a server's alert about the client's certificate. Package tls has no type for an alert
+// that it has received.
+func refusesCertificate(err error) bool {
+	alert, is := errors.AsType[*net.OpError](err)
+	return is && alert.Op == "remote error" && strings.Contains(alert.Err.Error(), "certificate")
 }
 
 // presents records the server's certificate. Of several verified chains, clients can use the one that lasts longest.

@@ -52,7 +52,7 @@ func (m *member) counted() *census.Server {
 	s.RouteURLs = z.RouteURLs
 	s.Remotes = slice.Map(z.GatewayURLs, func(r Remote) string { return r.Name })
 	if meta := z.meta(); meta != nil {
-		s.Group = &census.Group{Domain: z.JetStream.Domain, Size: meta.Size, Peers: meta.Peers}
+		s.Group = &census.Group{Domain: z.JetStream.Domain, Size: meta.Size, Peers: meta.Peers, Leader: meta.Leader}
 	} else if z.JetStream != nil && s.Alone {
 		s.Group = &census.Group{Domain: z.JetStream.Domain, Size: 1}
 	}

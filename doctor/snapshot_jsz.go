@@ -29,6 +29,12 @@ type Stream struct {
 	Messages uint64   `json:"messages,omitempty"`
 	Bytes    uint64   `json:"bytes,omitempty"`
 	Origins  []Origin `json:"origins,omitempty"` // its mirror or sources, which only the leader reports on
+
+	// The first and the last message of a stream with replicas, and their times.
+	First  uint64    `json:"first_seq,omitempty"`
+	Last   uint64    `json:"last_seq,omitempty"`
+	Oldest time.Time `json:"first_ts,omitzero"`
+	Newest time.Time `json:"last_ts,omitzero"`
 }
 
 // Origin is the state of a stream's copying from another.
@@ -145,8 +151,12 @@ type streamData struct {
 	Mirror    *originData      `json:"mirror"`
 	Sources   []*originData    `json:"sources"`
 	State     struct {
-		Messages uint64 `json:"messages"`
-		Bytes    uint64 `json:"bytes"`
+		Messages uint64    `json:"messages"`
+		Bytes    uint64    `json:"bytes"`
+		First    uint64    `json:"first_seq"`
+		Last     uint64    `json:"last_seq"`
+		Oldest   time.Time `json:"first_ts"`
+		Newest   time.Time `json:"last_ts"`
 	} `json:"state"`
 }
 
@@ -237,6 +247,12 @@ func (z *Consumerz) decode(s Server, data []byte) string {
 
 func (d *streamData) read() Stream {
 	s := Stream{Name: d.Name, Config: d.Config, Group: d.Cluster.read(), Messages: d.State.Messages, Bytes: d.State.Bytes}
+	if s.Group != nil && len(s.Group.Replicas) > 0 {
+		s.First = d.State.First
+		s.Last = d.State.Last
+		s.Oldest = d.State.Oldest
+		s.Newest = d.State.Newest
+	}
 	for _, o := range append(d.Sources, d.Mirror) {
 		if o != nil {
 			s.Origins = append(s.Origins, Origin{o.Name, o.Active, evidence(cmp.Or(o.Error, &apiError{}).Description)})

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/minting"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
 
@@ -53,6 +54,7 @@ func (c *MintCmd) mintRepair(a *app.App) error {
 		fmt.Fprintln(a.Stderr, "cotalctl: note: until it expires, this credential deletes the account's messages even if the account is put back")
 	case minting.RepairServers:
 		fmt.Fprintln(a.Stderr, "cotalctl: note: remove a server only while most of them run: otherwise the request fails, and may take effect later")
+		fmt.Fprintln(a.Stderr, "cotalctl: note: "+census.OnlyIfOff)
 	}
 	a.Next("nats %s --creds %s --server %s%s", example, show.Arg(c.Out), show.Word(connect.Redacted(servers.URLs)), a.Repeat("tlsca", "tlscert", "tlskey"))
 	return nil

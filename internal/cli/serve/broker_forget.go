@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/space"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/census/servermemory"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 )
@@ -40,7 +41,7 @@ func (c *brokerForgetCmd) run(a *app.App) error {
 	}
 	if len(removed) == 0 {
 		app.PrintLines(a.Stdout, fmt.Sprintf("no server on record is called %q; a cluster of that name is no longer missed", connect.Redacted(c.Name)),
-			"a server that catches up by itself is not on record: state how many are left with --servers")
+			"a server that catches up by itself is not on record: state how many are left with --servers; "+census.OnlyIfOff)
 		if addresses := space.RecordedAddresses(c.Dir); addresses != "" {
 			app.PrintLines(a.Stderr, "cotalctl: note: these addresses stay on record, so forget each that is gone: "+addresses)
 		}

@@ -100,7 +100,7 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 		}
 		return next, nil
 	}
-	next.text, err = out.entries.revised(revision).unsigned(d.SignerKey(), later(s.Now, max(old.Claims.IssuedAt, base.Claims.IssuedAt)))
+	next.text, err = out.entries.revised(revision).unsigned(d.SignerKey(), d.accountDate(s.Now, max(old.Claims.IssuedAt, base.Claims.IssuedAt)))
 	if err != nil {
 		return nil, withOthersHint(err, next.Kept)
 	}

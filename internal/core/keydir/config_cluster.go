@@ -2,12 +2,9 @@ package keydir
 
 import (
 	"fmt"
-	"io/fs"
 	"net"
 	"net/url"
-	"os"
 	"path"
-	"path/filepath"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -112,15 +109,4 @@ func (c *Cluster) section(kind string, merge values) values {
 		section["tls"] = values{"enabled": true, "secretName": c.Secret, "dir": mounted, "merge": values{"ca_file": path.Join(mounted, "ca.crt")}}
 	}
 	return section
-}
-
-// StreamsOfSingleServer returns the streams in a store that no cluster has used. A member of a cluster deletes them.
-func StreamsOfSingleServer(store string) []string {
-	files := os.DirFS(filepath.Join(store, "jetstream"))
-	group, _ := fs.Glob(files, "*/_js_/_meta_")
-	if len(group) > 0 {
-		return nil
-	}
-	streams, _ := fs.Glob(files, "*/streams/*/meta.inf")
-	return sorted.Set(slice.Map(streams, func(file string) string { return path.Base(path.Dir(file)) }))
 }

@@ -20,6 +20,7 @@
 //	  spaces/<space>/denials/             revocation sets that wait for a lock or a lease
 //	  spaces/<space>/contract.json        the version in contracts/ that the space was last provisioned with, unless it is built in
 //	  spaces/<space>/deployment.json      the commit that was last applied, and where credentials were delivered
+//	  spaces/<space>/stores.json          the stores that the last complete run has made or found, and on which cluster
 //	  spaces/<space>/origin.lock          lets a backup tell this directory from a copy
 //	  spaces/<space>/not-pushed.lock      the servers have not confirmed the last change of an account
 //	  spaces/<space>/superseded.lock      a run has found that another copy of the directory changed the space

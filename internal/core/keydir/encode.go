@@ -92,6 +92,19 @@ func later(now time.Time, last int64) time.Time {
 	return time.Unix(last+1, 0)
 }
 
+// Backdate makes a directory date each new JWT of a space's account only one second after the last, or ends that. It is for a run that
+// reaches a minority of the servers. When they meet the others again, all keep the JWT with the latest date. That is then the majority's,
+// if it has changed the account at all, so its revocations stay.
+func Backdate(d *Dir, on bool) { d.backdates.Store(on) }
+
+// accountDate returns the date of the JWT of a space's account that follows one with the date last.
+func (d *Dir) accountDate(now time.Time, last int64) time.Time {
+	if d.backdates.Load() {
+		now = time.Time{}
+	}
+	return later(now, last)
+}
+
 // sign signs claims, and writes the JWT to the file rel.
 func (d *Dir) sign(rel string, c jwt.Claims, key nkeys.KeyPair, now time.Time) error {
 	write, err := d.signed(rel, c, key, now)

@@ -41,6 +41,7 @@ var kinds = []Kind{
 	{LogFile, Stays, nil},
 	{restoringFile, Stays, nil},
 	{"log-open.json", Stays, nil}, // marks the last apply in the log as unconfirmed
+	{"stores.json", Stays, nil},   // the stores that this directory's servers have had
 
 	{spaceFile, Follows, nil},
 	{"policy.yaml", Follows, nil},

@@ -142,5 +142,5 @@ func (d *Dir) DenyOnly(a *Account, serverJWTs []string, more jwt.RevocationList,
 	if reflect.DeepEqual(was, next) && hasLatestDate {
 		return base, nil
 	}
-	return d.signEntries(next.revised(revisionOf(base)), later(now, lastIssued(serverJWTs...)))
+	return d.signEntries(next.revised(revisionOf(base)), d.accountDate(now, lastIssued(serverJWTs...)))
 }

@@ -63,6 +63,8 @@ type Plan struct {
 	// Others are the streams that a contract does not declare, and Listed the accounts of which the plan has all streams.
 	Others []Action `json:"-"`
 	Listed []string `json:"-"`
+	// Cluster is that of the server that was asked. It is "" for a single server, and until one is asked.
+	Cluster string `json:"-"`
 }
 
 // Refused returns the refused actions.

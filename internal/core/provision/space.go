@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -38,7 +39,8 @@ type Space struct {
 	Returns func(account, name, created string, actual resources.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
 	Standstill time.Duration
-	capacities []Capacity // of all servers with JetStream; nil if they are not known
+	capacities []Capacity                                    // of all servers with JetStream; nil if they are not known
+	beliefs    func(context.Context) (census.Beliefs, error) // may be nil; see [SetBeliefs]
 	// Earlier are the accounts in which a contract that is being replaced has stores. A plan lists all streams there.
 	Earlier []string
 	// Observe connects to an account with a login that may send just some JetStream requests. A contract's own profiles cannot see what
@@ -196,9 +198,15 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 		if !provisions && !slices.Contains(s.space.Earlier, account) {
 			continue // nothing to provision, so no credential is needed
 		}
-		p.lazy = func(ctx context.Context, name string) (*Conn, error) { return s.conn(ctx, account, name) }
+		p.lazy = func(ctx context.Context, name string) (*Conn, error) {
+			c, err := s.conn(ctx, account, name)
+			if err == nil {
+				plan.Cluster = c.nc.ConnectedClusterName()
+			}
+			return c, err
+		}
 		if provisions && !p.listed {
-			if p.conn, err = s.conn(ctx, account, ""); err != nil {
+			if p.conn, err = p.lazy(ctx, ""); err != nil {
 				return nil, err
 			}
 		}
@@ -216,6 +224,9 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 	}
 	RefuseTwins(plan)
 	refuseExcess(plan, s.space.capacities)
+	if err := s.compareBeliefs(ctx, plan); err != nil {
+		return nil, err
+	}
 	return plan, nil
 }
 

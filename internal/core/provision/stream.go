@@ -109,6 +109,7 @@ func (p *planner) streamAction(r *contract.Resource, declared resources.Config, 
 	a.apply = write
 	a.Store = storeOf(actual, jsplan.Owned)
 	a.Store.Declared = declared
+	a.Store.Missing = actual == nil && p.conn != nil
 	a.Store.Changes = a.Changes
 	if why := p.whyRefused(a.Store); why != "" && a.Action != None {
 		a.refuse(why)

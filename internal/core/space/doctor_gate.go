@@ -191,7 +191,7 @@ func newSurvey(snapshot *doctor.Snapshot, expect doctor.Expect) *survey {
 		return doctor.Judge(&settings, f, expect)
 	}
 	s.faults = func(keys map[string]string) []doctor.Result {
-		if !snapshot.Health.Complains() {
+		if !snapshot.Health.Complains() && !snapshot.Disagrees() {
 			return nil
 		}
 		e := expect

@@ -36,6 +36,17 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 	announce := sync.OnceFunc(func() {
 		endNotice = retry.Announce(ctx, awaitedCluster, limit.Round(time.Second))
 	})
+	var disagreedAt time.Time
+	// mayAgree reports whether servers differ in a snapshot, and have not done so for long yet.
+	mayAgree := func(s *doctor.Snapshot) bool {
+		if !s.Disagrees() {
+			return false
+		}
+		if disagreedAt.IsZero() {
+			disagreedAt = time.Now()
+		}
+		return time.Since(disagreedAt) < census.AgreeTime
+	}
 	// repeat gathers until the cluster has settled or waiting must stop. A round may be repeated at once for two other reasons: with a
 	// longer timeout if it asked for health and timed out (never a quick poll), and with the probes if it ran without them.
 	repeat := func(o doctor.Options, quickPoll bool) (*doctor.Snapshot, error) {
@@ -58,9 +69,13 @@ func GatherSettled(ctx context.Context, nc *nats.Conn, o doctor.Options, gather 
 				continue
 			}
 			state := stateOf(s, o.Servers)
+			agreeing := mayAgree(s)
+			if agreeing && state == clusterSettled {
+				state = clusterElecting
+			}
 			unsure := quickPoll && state == clusterElecting && took >= shortTimeout // the round timed out, so it may lack a leader's answer
 			outOfTime := time.Until(deadline) < settlePause+took
-			stopWaiting := unsure || outOfTime || enough(s)
+			stopWaiting := unsure || outOfTime || !agreeing && enough(s)
 			lacksProbes := next.Active != o.Active && s.Interrupted == ""
 			switch {
 			case stopWaiting && lacksProbes: // one last round, with the probes

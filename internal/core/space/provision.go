@@ -38,7 +38,8 @@ func Provision(s *Space) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	effects := assessor{space: s, versions: versions, assessed: assessed}
+	made := target.ReadMade(target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}, SiteOf(s), s.Env.Notes)
+	effects := assessor{space: s, versions: versions, made: made, assessed: assessed}
 	if err := effects.assessStores(plan); err != nil {
 		return nil, err
 	}
@@ -54,7 +55,13 @@ func Provision(s *Space) (*Change, error) {
 	if err := effects.assessGrants(accountPlan); err != nil {
 		return nil, err
 	}
-	change := s.AccountChange(plan, func() error { return applyProvision(s, plan, accountPlan, systemEdit) })
+	change := s.AccountChange(plan, func() error {
+		if err := applyProvision(s, plan, accountPlan, systemEdit); err != nil {
+			return err
+		}
+		made.Record(plan, true)
+		return nil
+	})
 	change.Assessed = assessed
 	change.Lagging = func() error { return cmp.Or(verifyIssuers(s, oldContract), verifyConsumers(assessed)) }
 	return change, nil

@@ -28,7 +28,8 @@ import (
 type assessor struct {
 	space    *Space
 	versions assess.Change // the replaced contract and the new one, without a snapshot of the servers; zero if the contract stays
-	assessed *apply.Plan   // collects the findings
+	made     *target.Made
+	assessed *apply.Plan // collects the findings
 }
 
 // assessStores finds the effects of the change on messages, and marks the steps of plan that must be refused. A new space has no messages.
@@ -50,6 +51,7 @@ func (a assessor) assessStores(plan *provision.Plan) error {
 		change = assess.Change{Old: same, Next: same}
 	}
 	change.Snapshot = assess.Snapshot{Stores: target.StoresOf(plan, change.Next.Shape), Listed: plan.Listed}
+	a.made.Mark(change.Stores, plan)
 	oldPlaces := sorted.Values(change.Old.Places())
 	consumers := map[*jsplan.Store][]*jsplan.ConsumerInfo{}
 	for _, store := range change.Stores {

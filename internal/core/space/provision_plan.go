@@ -100,6 +100,7 @@ func observedStores(s *Space, versions assess.Change) *provision.Space {
 	sp := s.Stores()
 	provision.SetCapacities(sp, s.Servers.Capacities()) // the free storage that the doctor has seen
 	sp.Servers = len(s.Servers.Examined())
+	CompareBeliefs(s, sp)
 	if s.Servers.Dialer != nil {
 		sp.Observe = s.Servers.observe
 	}

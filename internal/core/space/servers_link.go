@@ -54,6 +54,7 @@ func (v *Servers) link() error {
 			return err
 		}
 		v.writer.Links = v.Set.Links()
+		keydir.Backdate(v.Dir, v.Set.Roll().Minority() != "")
 	case v.needsAllServers || !mayStayUncounted:
 		return err
 	default: // the servers cannot be counted, so only the resolvers' answers confirm a push
@@ -171,6 +172,7 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 	v.searched = true
 	o := brokers.Search{Until: time.Now().Add(v.Timeout), Waiting: waiting, Found: func() error {
 		v.writer.Links = v.Set.Links()
+		keydir.Backdate(v.Dir, v.Set.Roll().Minority() != "")
 		v.writer.DropReadings() // the cached JWTs lack those of the new servers
 		switch {
 		case found != nil:
@@ -208,6 +210,9 @@ func (v *Servers) CheckAllReached() error {
 	for _, note := range coverage.Notes {
 		v.Say("note: " + note)
 	}
+	if warning := coverage.Warning(); warning != "" {
+		v.Say("warning: " + warning)
+	}
 	if len(coverage.Gaps) > 0 && !v.Req.PlanOnly { // the next run must report a missing leaf node even if it has left by then
 		_ = v.remember("") // records no new URL; the error is dropped because this run fails anyway
 	}
@@ -217,13 +222,16 @@ func (v *Servers) CheckAllReached() error {
 // MissedServers returns why some servers may have been missed, or nil if all are known to have answered.
 func (s *Space) MissedServers() error {
 	v := &s.Servers
+	takesAccessAway := v.kind == condition.RevokeKey || v.kind == condition.Keys
 	if err := v.CheckAllReached(); err != nil {
 		return err
 	}
 	if errors.Is(v.Result.Superseded, keydir.ErrBlocked) { // the space may live on other servers now
 		return v.Result.Superseded
 	}
-	takesAccessAway := v.kind == condition.RevokeKey || v.kind == condition.Keys
+	if err := CheckMajority(s); err != nil && (takesAccessAway || v.kind == condition.ReplaceSystem) {
+		return err
+	}
 	if !takesAccessAway || v.Req.PlanOnly || v.reach() != condition.OwnBroker {
 		return nil
 	}
@@ -233,6 +241,14 @@ func (s *Space) MissedServers() error {
 	}
 	return exit.Refused(fmt.Errorf("these servers are away, and will not get the change when they return: %s", strings.Join(missed, ", ")),
 		"run it again when they are back; if they are gone for good, run "+v.Req.forgetCommand(missed[0]))
+}
+
+// CheckMajority fails if a run that takes access away has reached no majority of the known servers. Call it after [Servers.CheckAllReached].
+func CheckMajority(s *Space) error {
+	if s.Request.PlanOnly {
+		return nil
+	}
+	return s.Servers.Set.Roll().Call().AfterRevocation()
 }
 
 // OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It returns a line for each account that was not

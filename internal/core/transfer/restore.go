@@ -133,6 +133,7 @@ func (i *importer) connect() error {
 	}
 	s, servers := i.space, &i.space.Servers
 	check := func() error { return s.Check(condition.Restore) }
+	agree := func() error { return space.CheckAgreement(s) }
 	// checkEmbedded runs again, because only Start finds out whether an existing directory needs the embedded server.
-	return target.InTurn(s.Start, i.checkEmbedded, s.CheckFitness, check, servers.CheckAccess, servers.LinkAll, servers.CheckAllReached)
+	return target.InTurn(s.Start, i.checkEmbedded, s.CheckFitness, agree, check, servers.CheckAccess, servers.LinkAll, servers.CheckAllReached)
 }

@@ -81,7 +81,7 @@ type jetStream struct {
 func (j jetStream) group(alone bool) *Group {
 	switch {
 	case j.Config != nil && j.Meta != nil:
-		return &Group{j.Config.Domain, j.Meta.Size, namesIn(append(j.Meta.Replicas, named{j.Meta.Leader}))}
+		return &Group{j.Config.Domain, j.Meta.Size, namesIn(append(j.Meta.Replicas, named{j.Meta.Leader})), j.Meta.Leader}
 	case j.Config != nil && alone:
 		return &Group{Domain: j.Config.Domain, Size: 1}
 	}

@@ -86,6 +86,7 @@ type Group struct {
 	Domain string
 	Size   int
 	Peers  []string // nats-server 2.12 names them all only on the leader
+	Leader string   // "" while it knows none
 }
 
 // Resolver says whether a server catches up by itself after it was away.

@@ -61,6 +61,8 @@ const (
 type Coverage struct {
 	Gaps  []Gap
 	Notes []string // about those that are no reason to fail
+
+	Minority string // see [Roll.Minority]
 }
 
 // Err returns a refusal that names every gap, or nil.
@@ -91,11 +93,15 @@ func (r Roll) Call() (c Coverage) {
 	r.callNumber(&c)
 	r.callMembers(&c)
 	r.callAway(&c)
+	if last := len(c.Gaps) - 1; last >= 0 && c.Gaps[last].Kind != Unasked { // these hints offer to go on without a server
+		c.Gaps[last].Hint += "; " + OnlyIfOff
+	}
 	for _, at := range sorted.Keys(r.Failed) {
 		c.add(Unasked, fmt.Sprintf("the change is not confirmed on %s, which could not be queried: %s", at, r.Failed[at]),
 			"run it again when it answers; if it no longer uses these keys, leave it out of --server, and run "+r.Forgets(at))
 	}
 	r.callLeaves(&c)
+	c.Minority = r.Minority()
 	return c
 }
 

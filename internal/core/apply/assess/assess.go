@@ -2,7 +2,7 @@
 // file and asks no server. What its [Snapshot] does not know counts as at risk.
 //
 // flows.go compares the ways that new messages take, and backlog.go those of the stored ones. limits.go is about the settings of a
-// store, clients.go about who is connected, and rows.go about the grants of a contract.
+// store, vanished.go about one that is lost, clients.go about who is connected, and rows.go about the grants of a contract.
 package assess
 
 import (
@@ -73,6 +73,9 @@ func (c Change) harms(asked *inquiry) (items []apply.Item) {
 		}
 		shrinks := slices.ContainsFunc(settings, apply.Item.NeedsForce)
 		items = append(items, append(settings, newBacklog(&c, held).items(shrinks)...)...)
+	}
+	if c.Moment != Done {
+		items = append(items, c.vanished()...)
 	}
 	if c.Edited && c.Moment != Done {
 		items = slices.Concat(items, c.uncounted(), c.uncountedReplays(), c.displaced(), c.ofSessions())

@@ -228,7 +228,7 @@ func (r *planner) checkSameSite() error {
 }
 
 func (r *rollout) writeRecord() error {
-	if err := r.state.Write(r.Request, ".gitignore", []byte(recordFile+"\n"+target.DeploymentFile+"\n.*.tmp\n")); err != nil {
+	if err := r.state.Write(r.Request, ".gitignore", []byte(recordFile+"\n"+target.DeploymentFile+"\n"+target.MadeFile+"\n.*.tmp\n")); err != nil {
 		return err
 	}
 	return r.state.WriteJSON(r.Request, recordFile, r.rec)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -82,6 +83,14 @@ func (r *rollout) push() error {
 	return nil
 }
 
+// issueTime returns the earliest date of an account's next JWT. See [keydir.Backdate] for a minority of the servers.
+func (r *rollout) issueTime() time.Time {
+	if r.servers.Roll().Minority() != "" {
+		return time.Time{}
+	}
+	return r.Req.Now()
+}
+
 // proveInForce adds to the plan the servers that enforce the new version of every account, and fails if any server does not.
 func (r *rollout) proveInForce(what, command string) error {
 	if err := r.rememberServers(); err != nil {
@@ -112,7 +121,7 @@ func (r *rollout) proveInForce(what, command string) error {
 	case r.servers == nil && r.Req.Servers > 0:
 		return exit.Refused(fmt.Errorf("only 0 of %s answered", textfmt.Count(r.Req.Servers, "server")), again+" with --server")
 	}
-	err := r.Req.Report(r.servers.Roll().Call())
+	err := r.Req.Report(r.servers.Roll().Call(), plan)
 	plan.Counted = err == nil && r.servers != nil
 	return err
 }
@@ -176,7 +185,7 @@ func (r *rollout) pushRevocations(a *account) error {
 		return err
 	}
 	defer key.Wipe()
-	token, err := accounts.Sign(doc, key, r.Req.Now(), a.lastIssued())
+	token, err := accounts.Sign(doc, key, r.issueTime(), a.lastIssued())
 	for _, l := range r.servers.Links() {
 		if err == nil {
 			err = l.Push(r.Req.Context, token)

@@ -80,7 +80,7 @@ func (r *rollout) signAccounts() error {
 		if err != nil {
 			return err
 		}
-		a.next, err = a.part.signInto(a.stored, key, r.Req.Now(), a.lastIssued())
+		a.next, err = a.part.signInto(a.stored, key, r.issueTime(), a.lastIssued())
 		if key.Wipe(); err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // planStores plans the streams and buckets. It logs in only to the accounts in which the policy has or had some.
@@ -67,8 +68,17 @@ func (r *rollout) assessUnseen() error {
 
 // compareStores compares streams and buckets. It defers a failure to Conclude, so that an unavailable stream cannot block a revocation.
 func (r *rollout) compareStores(unasked []string) error {
-	err := r.stores.Compare(&provision.Space{Contract: r.Req.Policy, Topology: r.Topology, Name: r.state.Policy, Replicas: 1,
-		Servers: len(r.servers.Links()[0].Servers), Connect: r.dialAccount}, unasked)
+	link := r.servers.Links()[0]
+	space := &provision.Space{Contract: r.Req.Policy, Topology: r.Topology, Name: r.state.Policy, Replicas: 1, Servers: len(link.Servers),
+		Connect: r.dialAccount}
+	keys := map[string]string{}
+	for _, role := range r.Topology.Accounts {
+		keys[role] = r.accountFor(role).stored.Subject
+	}
+	if link.Doctor != nil && len(link.Servers) > 1 {
+		provision.SetBeliefs(space, func(ctx context.Context) (census.Beliefs, error) { return census.Compare(ctx, link.Doctor, keys) })
+	}
+	err := r.stores.Compare(space, unasked)
 	if err == nil || r.Old == nil || r.Req.Context.Err() != nil {
 		return err
 	}

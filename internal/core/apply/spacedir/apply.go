@@ -282,6 +282,8 @@ func (r *Rollout) planStores(stores *target.Stores, withoutStores []string) (rep
 	if len(r.req.Delete) == 0 { // a deletion frees storage, so the current capacities would be too low
 		provision.SetCapacities(wanted, s.Servers.Capacities())
 	}
+	space.CompareBeliefs(s, wanted)
+	stores.Site = space.SiteOf(s)
 	replicas = s.Info.Replicas
 	if err = stores.Compare(wanted, withoutStores); err == nil && !stores.Exist() {
 		replicas = wanted.Replicas // Compare raises it if the cluster is large enough
@@ -365,6 +367,9 @@ func (r *Rollout) Conclude() error {
 	}
 	r.plan.Servers = append(r.plan.Servers, s.Servers.Reached()...)
 	if err := s.MissedServers(); err != nil {
+		return err
+	}
+	if err := space.CheckMajority(s); err != nil && r.plan.Revokes() {
 		return err
 	}
 	r.plan.Counted = len(s.Servers.Examined()) > 0 // the list of servers is complete only if the doctor ran

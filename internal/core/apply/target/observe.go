@@ -71,6 +71,7 @@ func (s *Stores) observed(ctx context.Context, moment assess.Moment) assess.Chan
 	change := s.change
 	change.Moment = moment
 	change.Stores = StoresOf(s.steps, s.shape)
+	s.made.Mark(change.Stores, s.steps)
 	change.Offline = s.req.Offline
 	if !s.req.Offline || s.Exist() { // a space directory can read its own stores
 		change.Listed = slice.Filter(s.steps.Listed, func(account string) bool { return !slices.Contains(s.Unseen, account) })

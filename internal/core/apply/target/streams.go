@@ -65,6 +65,7 @@ type Stores struct {
 	Plan     *apply.Plan
 	Fleeting func(provision.Action) bool // reports a store in the memory of a broker that ends with this run; may be nil
 	Unseen   []string                    // accounts that Compare is not to ask, although they may have stores
+	Site     Site                        // whose stores Compare sees
 	Run      int64                       // unless it is 0, Apply marks the streams that it changes with it; see [runMark]
 
 	req        Request
@@ -81,6 +82,7 @@ type Stores struct {
 	consumers []*consumer
 	listed    map[travel.Place]bool // the streams whose consumers were read
 	blind     error                 // why the consumers of some stream could not be read
+	made      *Made                 // nil until Compare
 	compared  bool                  // the plan has the result of an earlier Compare
 }
 
@@ -138,6 +140,12 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	if s.req.Interim { // the refused plan has assessed its removals
 		s.steps = &provision.Plan{}
 		return nil
+	}
+	if s.made == nil {
+		s.made = ReadMade(s.state, s.Site, s.req.Notes)
+	}
+	if s.req.Checking { // the doctor compares them itself
+		provision.SetBeliefs(space, nil)
 	}
 	if space.Servers >= clusterReplicas {
 		space.Replicas = max(space.Replicas, clusterReplicas)
@@ -219,15 +227,18 @@ func (s *Stores) Growing() map[string]int64 {
 // names that had a change.
 func (s *Stores) Postpone(names []string) (postponed []string) {
 	held := map[[2]string]bool{}
+	losses := s.made.losses(s.steps)
 	for _, a := range s.steps.Actions {
 		name := s.shape.Label(a.Account, a.Name)
 		if a.Kind != provision.KindConsumer {
 			_, name = apply.StoreName(name)
 		}
-		if (a.Action == provision.Update || a.Action == provision.Delete) && slices.Contains(names, name) {
+		needsConsent := losses[a.Store] != nil && losses[a.Store].Elsewhere != ""
+		if (a.Action == provision.Update || a.Action == provision.Delete || needsConsent) && slices.Contains(names, name) {
 			postponed, held[[2]string{a.Account, a.Name}] = append(postponed, name), true
 		}
 	}
+	s.made.keep = s.made.keep || len(postponed) > 0
 	s.steps.Actions = slices.DeleteFunc(s.steps.Actions, func(a provision.Action) bool {
 		stream, _, _ := strings.Cut(a.Name, "/")
 		return held[[2]string{a.Account, a.Name}] || held[[2]string{a.Account, stream}]
@@ -241,7 +252,17 @@ func (s *Stores) Apply() error {
 		return nil
 	}
 	s.markUpdates()
-	return s.steps.Apply(s.req.Context, nil)
+	if err := s.steps.Apply(s.req.Context, nil); err != nil {
+		return err
+	}
+	s.recordMade(true)
+	return nil
+}
+
+func (s *Stores) recordMade(applied bool) {
+	if s.compared && s.steps != nil && !s.req.PlanOnly && !s.req.Interim {
+		s.made.Record(s.steps, applied)
+	}
 }
 
 // Conclude fails if a change was left undone, or if a consumer or a store allows more than the policy grants. Call it once all servers
@@ -260,6 +281,7 @@ func (s *Stores) Conclude() error {
 	if s.steps == nil && len(s.req.Delete) > 0 {
 		return exit.Refused(fmt.Errorf("%s was not deleted, because no server was asked", apply.Names(s.req.Delete)), "run it again with --server URL")
 	}
+	s.recordMade(false)
 	if err := s.settleConsumers(); err != nil {
 		return err
 	}

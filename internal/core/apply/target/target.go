@@ -143,10 +143,16 @@ func (r Request) Roll(m census.Memory) census.Roll {
 		Exempts: func(leaf string) string { return "apply with --own-logins " + show.Arg(leaf) }}
 }
 
-// Report prints the notes of a coverage, and returns its error.
-func (r Request) Report(c census.Coverage) error {
+// Report prints the notes of a coverage, and returns its error for a plan.
+func (r Request) Report(c census.Coverage, plan *apply.Plan) error {
 	for _, note := range c.Notes {
 		fmt.Fprintf(r.Notes, "cotalctl: note: %s\n", textfmt.Printable(note))
+	}
+	if warning := c.Warning(); warning != "" {
+		fmt.Fprintf(r.Notes, "cotalctl: warning: %s\n", warning)
+	}
+	if plan.Revokes() && !r.PlanOnly {
+		return c.AfterRevocation()
 	}
 	return c.Err()
 }

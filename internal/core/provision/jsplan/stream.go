@@ -42,6 +42,8 @@ type Store struct {
 	Now       time.Time        // when the server reported that
 	Actual    resources.Config // nil if the stream does not exist
 	Declared  resources.Config // nil if the stream is left alone
+	Missing   bool             // the stream is to be created, and JetStream has said that it does not exist
+	Strays    []string         // the servers that have a copy of it nonetheless
 	Changes   []resources.Change
 	Rollups   bool               // true if the stream is left alone and allows rollups, which the policy forbids
 	Routes    []resources.Change // those of a stream that is left alone, if the policy does not describe them

@@ -37,7 +37,7 @@ var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
 	{Name: "foreign consumer: once fitted", Run: foreignConsumer(consumer{stream: "ORDERS", name: "theirs", filter: "orders.>", ofClient: true})},
 	{Name: "archive of a work queue", Run: archivedWorkQueue, Gaps: guarantee.On("the queue has lost", onContract, onDir, onState, onConf, onNsc)},
 	{Name: "rename with a source", Run: renamedWithSource, Gaps: guarantee.On("gets it again", onContract, onDir, onState, onConf, onNsc)},
-	{Name: "mirror of a lost stream", Run: mirrorOfLostStream, Gaps: guarantee.On("does not name COPY", onContract, onDir, onState, onConf, onNsc)},
+	{Name: "mirror of a lost stream", Run: mirrorOfLostStream},
 	{Name: "adopted source", Run: adoptedSource, NotApplicable: guarantee.On("it adopts no stream", onContract),
 		Gaps: guarantee.On("has lost its filter", onDir, onState, onConf, onNsc)},
 }}

@@ -1,0 +1,103 @@
+package assess
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
+)
+
+// Loss is what is known of a store that an earlier run has made, and that this run creates again.
+type Loss struct {
+	// Elsewhere says which servers may still have it, as a clause. It is "" if nothing suggests that any has.
+	Elsewhere string
+	// InDirectory means that its messages are in the store of the space directory, which these servers do not use.
+	InDirectory bool
+}
+
+const (
+	hintMove    = "to keep the messages of a store that is on other servers, move the space: see cotalctl explain cluster#from-one-server-to-three"
+	hintRestore = "to get the messages of a vanished store back, restore a backup before it is created again: see cotalctl explain backup"
+)
+
+// vanished says for each store with a [Loss] what is lost, and for whom.
+func (c Change) vanished() (items []apply.Item) {
+	lost := slice.Filter(c.Stores, func(s *Store) bool { return s.Loss != nil && s.Declared != nil })
+	if len(lost) == 0 {
+		return nil
+	}
+	readers := c.Next.readers()
+	copies := c.copies()
+	var hints []string
+	for _, s := range lost {
+		item := apply.Item{Mark: apply.Look, Effect: apply.Note}
+		item.Kind, item.Name = apply.StoreName(s.Label)
+		if names := copies[s.Place]; names != nil {
+			item.Text = "starts again with message 1, so its mirrors and the streams with it as a source can skip new messages: " +
+				textfmt.Some(names, mostNames)
+			items = append(items, item)
+		}
+		whose := ""
+		if names := readers[s.Place]; names != nil {
+			whose = " (read by " + textfmt.Some(names, mostNames) + ")"
+		}
+		switch {
+		case s.Declared["storage"] == "memory": // it was never meant to last
+			continue
+		case s.Loss.Elsewhere != "":
+			item.Effect = apply.Deletes
+			item.Text = "has vanished, but " + s.Loss.Elsewhere + ": creating it again loses its messages" + whose
+			hints = slice.AppendNew(hints, hintMove, hintRestore)
+		case s.Loss.InDirectory:
+			item.Text = "starts empty on these servers: its messages" + whose + " stay in the space directory"
+			hints = slice.AppendNew(hints, hintMove)
+		default:
+			item.Text = "has vanished with its messages" + whose
+			hints = slice.AppendNew(hints, hintRestore)
+		}
+		items = append(items, item)
+	}
+	for _, hint := range hints {
+		items = append(items, apply.Item{Mark: apply.Look, Kind: c.Next.kind(), Name: c.Next.Name, Effect: apply.Note, Text: hint})
+	}
+	return items
+}
+
+// readers returns the profiles that have a row to read a store.
+func (v *Version) readers() map[travel.Place][]string {
+	places := v.Places()
+	readers := map[travel.Place][]string{}
+	for _, s := range v.sites() {
+		getsKeys := s.Op.Kind == contract.OpKV && slices.ContainsFunc(s.Op.Verbs, func(verb string) bool { return verb != "put" })
+		if !s.Deny && (getsKeys || s.Op.Kind == contract.OpConsume || s.Op.Kind == contract.OpRead) {
+			at := places[s.consumer().Resource]
+			readers[at] = sorted.Set(readers[at], []string{s.profile.Name})
+		}
+	}
+	return readers
+}
+
+// copies returns, for each stream, the existing ones that have it as their mirror or as a source. One in another account is known only
+// by the name that it asks for.
+func (c Change) copies() map[travel.Place][]string {
+	named := slice.Group(c.Stores, func(s *Store) string { return s.Stream })
+	copies := map[travel.Place][]string{}
+	for _, s := range c.Stores {
+		origins, _ := s.Actual["sources"].([]any)
+		for _, origin := range append(slices.Clone(origins), s.Actual["mirror"]) {
+			settings, _ := origin.(map[string]any)
+			name, _ := settings["name"].(string)
+			for _, from := range named[name] {
+				if external := settings["external"] != nil; external == (from.Account != s.Account) {
+					_, label := apply.StoreName(s.Label)
+					copies[from.Place] = sorted.Set(copies[from.Place], []string{label})
+				}
+			}
+		}
+	}
+	return copies
+}

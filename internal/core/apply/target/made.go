@@ -1,0 +1,146 @@
+package target
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/files"
+	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
+	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
+)
+
+const (
+	// MadeFile is the record of [Made].
+	MadeFile   = "stores.json"
+	madeSchema = "cotalctl/stores/v1"
+)
+
+// Site says whose stores a run sees. The zero value stands for servers that have their own.
+type Site struct {
+	Own       bool // the run sees the store of a space directory
+	Temporary bool // that store ends with the run
+	// InDirectory reports whether the store of the space directory has a stream, and whether that holds messages. It may be nil.
+	InDirectory func(account, stream string) (exists, holds bool)
+}
+
+// Made is the record of the stores that the last complete run has made or found, and of their place. A declaration alone does not show that
+// a missing store is lost, because no server may have been asked to make it yet.
+type Made struct {
+	Schema  string   `json:"schema"`
+	Own     bool     `json:"own,omitempty"`     // see [Site]
+	Cluster string   `json:"cluster,omitempty"` // "" on a single server
+	Stores  []string `json:"stores"`            // each as ACCOUNT/STREAM, sorted
+
+	state State
+	site  Site
+	notes io.Writer
+	keep  bool // the run must not replace the record
+}
+
+// ReadMade reads the record for a run on a site. One that cannot be read is named and left alone, so that it delays no revocation.
+func ReadMade(state State, site Site, notes io.Writer) *Made {
+	m := &Made{}
+	data, err := state.Read(MadeFile)
+	if err == nil && data != nil && (json.Unmarshal(data, m) != nil || m.Schema != madeSchema) {
+		err = errors.New("it is damaged, or a newer cotalctl wrote it")
+	}
+	if err != nil {
+		fmt.Fprintf(notes, "cotalctl: warning: %s cannot be read, so a store that has vanished may go unnoticed: %s; delete it to start a new record\n",
+			show.Path(state.Path(MadeFile)), err)
+	}
+	standsIn := site.Own && (site.Temporary || data != nil && !m.Own) // the servers' stores are elsewhere
+	if err != nil || standsIn {
+		m = &Made{keep: true}
+	}
+	m.state = state
+	m.site = site
+	m.notes = notes
+	return m
+}
+
+func (m *Made) has(a provision.Action) bool {
+	_, found := slices.BinarySearch(m.Stores, a.Account+"/"+a.Name)
+	return found
+}
+
+// Mark gives each of the stores of a plan that has vanished its [assess.Loss].
+func (m *Made) Mark(stores []*assess.Store, plan *provision.Plan) {
+	losses := m.losses(plan)
+	for _, s := range stores {
+		s.Loss = losses[s.Store]
+	}
+}
+
+func (m *Made) losses(plan *provision.Plan) map[*jsplan.Store]*assess.Loss {
+	// The clusters of a supercluster have other names, but the same stores.
+	remains := slices.ContainsFunc(plan.Actions, func(a provision.Action) bool { return a.Store != nil && a.Store.Actual != nil && m.has(a) })
+	moved := !m.Own && m.Cluster != plan.Cluster && !remains
+	losses := map[*jsplan.Store]*assess.Loss{}
+	for _, a := range plan.Actions {
+		if a.Store == nil || !a.Store.Missing {
+			continue
+		}
+		var inDirectory, holds bool
+		if firstElsewhere := !m.site.Own && (m.Own || m.Stores == nil); firstElsewhere && m.site.InDirectory != nil {
+			inDirectory, holds = m.site.InDirectory(a.Account, a.Name)
+		}
+		switch {
+		case a.Store.Declared["storage"] == "memory" && m.has(a): // no restart keeps it
+			losses[a.Store] = &assess.Loss{}
+		case len(a.Store.Strays) > 0:
+			losses[a.Store] = &assess.Loss{Elsewhere: "a copy that the cluster does not know is still on " + textfmt.Some(a.Store.Strays, 3) +
+				", which deletes it about 30 s after its start"}
+		case holds:
+			losses[a.Store] = &assess.Loss{InDirectory: true}
+		case inDirectory || !m.has(a):
+		case moved:
+			losses[a.Store] = &assess.Loss{Elsewhere: "it was made on " + serversOf(m.Cluster) + ", and this is " + serversOf(plan.Cluster)}
+		default:
+			losses[a.Store] = &assess.Loss{}
+		}
+	}
+	return losses
+}
+
+func serversOf(cluster string) string {
+	if cluster == "" {
+		return "a single server"
+	}
+	return "cluster " + cluster
+}
+
+// Record stores what a plan has found and, if it was applied, made. It keeps the old record while a store is left to create. A failure is
+// only a warning, because the stores are as they should be.
+func (m *Made) Record(plan *provision.Plan, applied bool) {
+	next := Made{Schema: madeSchema, Own: m.site.Own, Cluster: plan.Cluster}
+	for _, a := range plan.Actions {
+		if a.Store == nil || a.Store.Ownership != jsplan.Owned && a.Store.Ownership != jsplan.Adopted {
+			continue
+		}
+		if a.Store.Actual == nil && !applied {
+			return
+		}
+		next.Stores = append(next.Stores, a.Account+"/"+a.Name)
+	}
+	if m.keep || next.Stores == nil && m.Stores == nil {
+		return
+	}
+	next.Stores = append([]string{}, sorted.Set(next.Stores)...)
+	data, _ := json.MarshalIndent(next, "", " ") // it has only strings and booleans
+	data = append(data, '\n')
+	if old, _ := m.state.Read(MadeFile); bytes.Equal(old, data) {
+		return
+	}
+	if err := files.Replace(m.state.Path(MadeFile), data); err != nil {
+		fmt.Fprintf(m.notes, "cotalctl: warning: cannot record which stores exist: %s\n", err)
+		m.keep = true
+	}
+}

@@ -1,0 +1,180 @@
+package census
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/base/retry"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
+	"github.com/cotalctl/cotalctl/internal/nats/layout"
+	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
+)
+
+// AgreeTime is how long servers may differ after an election, a change of the peers or a write.
+const AgreeTime = 10 * time.Second
+
+// Disagreement says how servers that share a meta group differ about it, or returns "". A server without a leader has only guessed the
+// group's size, and does not count.
+func (c *Census) Disagreement() string {
+	led := slice.Filter(c.Servers, func(s *Server) bool { return s.Group != nil && s.Group.Leader != "" })
+	groups := slice.Group(led, func(s *Server) string {
+		if c.Far(s) { // a cluster of leaf nodes can have a group of its own
+			return s.Group.Domain + " " + s.Cluster
+		}
+		return s.Group.Domain
+	})
+	for _, servers := range sorted.Values(groups) {
+		views := slice.Group(servers, func(s *Server) string { return fmt.Sprintf("%d servers, led by %s", s.Group.Size, s.Group.Leader) })
+		var said []string
+		for _, view := range sorted.Keys(views) {
+			said = append(said, "on "+textfmt.Some(sorted.Set(sorted.Values(Names(views[view]))), mostNamed)+" JetStream has "+view)
+		}
+		if len(said) > 1 {
+			return strings.Join(said, "; ")
+		}
+		if layout.CanSplit(slices.Repeat([]int{layout.Majority(servers[0].Group.Size)}, len(servers))) {
+			return fmt.Sprintf("%s, but %d answer", said[0], len(servers))
+		}
+	}
+	return ""
+}
+
+// Copy is what one server has of a stream.
+type Copy struct {
+	Server         string
+	Leads          bool // by its own account
+	Follows        bool // the leader says that it lacks nothing
+	Messages       uint64
+	First, Last    uint64
+	Oldest, Newest time.Time // of those two messages; Newest is zero in a mirror, which keeps the times of its origin
+}
+
+// Divergence says how copies of a stream differ although the leader takes them for equal, or returns "". The second result is the server
+// that differs from the leader. Replicas trail a busy leader, so their ends count only once the stream has been idle for [AgreeTime].
+func Divergence(copies []Copy, now time.Time) (how, server string) {
+	at := slices.IndexFunc(copies, func(c Copy) bool { return c.Leads })
+	if at < 0 {
+		return "", ""
+	}
+	leader := copies[at]
+	for _, c := range slice.Filter(copies, func(c Copy) bool { return c.Follows }) {
+		ahead := leader
+		if c.Last > leader.Last {
+			ahead = c
+		}
+		idle := ahead.Newest.Unix() > 0 && now.Sub(ahead.Newest) > AgreeTime
+		dated := min(c.Messages, leader.Messages) > 0 && min(c.Oldest.Unix(), leader.Oldest.Unix()) > 0
+		switch {
+		case c.Last != leader.Last && idle:
+			return fmt.Sprintf("its last message is number %d on %s, and %d on the leader %s", c.Last, c.Server, leader.Last, leader.Server), c.Server
+		case c.First == leader.First && dated && !c.Oldest.Equal(leader.Oldest):
+			return fmt.Sprintf("its message %d on %s is not that of the leader %s", c.First, c.Server, leader.Server), c.Server
+		}
+	}
+	return "", ""
+}
+
+// Beliefs is what the servers of one broker say of JetStream, each for itself.
+type Beliefs struct {
+	Disagreement string                 // see [Census.Disagreement]
+	Holders      map[[2]string][]string // the servers that have a copy, by account and stream
+	Diverged     map[[2]string]string   // see [Divergence]; by the same keys
+}
+
+// Compare asks the servers behind a connection of the system account about the meta group, and about the streams of some accounts. accounts
+// has their keys by the names that the result uses. It asks again while the servers differ, for up to [AgreeTime].
+func Compare(ctx context.Context, nc *nats.Conn, accounts map[string]string) (b Beliefs, err error) {
+	const pause = 500 * time.Millisecond
+	for until := time.Now().Add(AgreeTime); ; {
+		c, err := Take(ctx, nc, pause, time.Now)
+		if err != nil {
+			return b, err
+		}
+		b = Beliefs{Disagreement: c.Disagreement(), Holders: map[[2]string][]string{}, Diverged: map[[2]string]string{}}
+		for _, name := range sorted.Keys(accounts) {
+			b.addStreams(ctx, c, nc, name, accounts[name])
+		}
+		if b.Disagreement == "" && len(b.Diverged) == 0 || time.Now().After(until) {
+			return b, nil
+		}
+		if err := retry.Sleep(ctx, pause); err != nil {
+			return b, err
+		}
+	}
+}
+
+// streamDetail is a stream in an answer to JSZ.
+type streamDetail struct {
+	Name    string
+	Config  struct{ Mirror *struct{} }
+	Cluster struct {
+		Leader   string
+		Replicas []struct {
+			Name    string
+			Current bool
+			Lag     uint64
+		}
+	}
+	State struct {
+		Messages uint64
+		First    uint64    `json:"first_seq"`
+		Last     uint64    `json:"last_seq"`
+		Oldest   time.Time `json:"first_ts"`
+		Newest   time.Time `json:"last_ts"`
+	}
+}
+
+// addStreams adds what the servers in the connected one's domain have of an account. It adds nothing if the login may not ask for that.
+func (b Beliefs) addStreams(ctx context.Context, c *Census, nc *nats.Conn, account, key string) {
+	near := slice.Filter(c.Servers, func(s *Server) bool { return s.JetStream && !c.Far(s) })
+	audience := Audience{Conn: nc, Servers: Names(near), Wait: nc.Opts.Timeout, Census: c}
+	answers, _ := audience.Ask(ctx, sysapi.Ping+jsz, map[string]any{"account": key, "streams": true, "config": true})
+	copies := map[string][]Copy{}
+	current := map[[2]string]bool{} // by stream and server
+	var earliest time.Time
+	for _, s := range near {
+		var data struct {
+			Now      time.Time
+			Accounts []struct {
+				Streams []streamDetail `json:"stream_detail"`
+			} `json:"account_details"`
+		}
+		if json.Unmarshal(answers[s.ID].Data, &data) != nil || len(data.Accounts) != 1 {
+			continue
+		}
+		if earliest.IsZero() || data.Now.Before(earliest) {
+			earliest = data.Now
+		}
+		for _, d := range data.Accounts[0].Streams {
+			one := Copy{Server: s.Name, Leads: d.Cluster.Leader == s.Name, Messages: d.State.Messages, First: d.State.First, Last: d.State.Last,
+				Oldest: d.State.Oldest}
+			if d.Config.Mirror == nil {
+				one.Newest = d.State.Newest
+			}
+			copies[d.Name] = append(copies[d.Name], one)
+			for _, r := range d.Cluster.Replicas {
+				if one.Leads && r.Current && r.Lag == 0 {
+					current[[2]string{d.Name, r.Name}] = true
+				}
+			}
+		}
+	}
+	for stream, all := range copies {
+		at := [2]string{account, stream}
+		for i, one := range all {
+			all[i].Follows = current[[2]string{stream, one.Server}]
+			b.Holders[at] = append(b.Holders[at], one.Server)
+		}
+		if how, _ := Divergence(all, earliest); how != "" {
+			b.Diverged[at] = how
+		}
+	}
+}

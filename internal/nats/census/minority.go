@@ -1,0 +1,77 @@
+package census
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/nats/layout"
+)
+
+// OnlyIfOff follows each hint that offers to go on without some servers.
+const OnlyIfOff = "go on without a server only if it is off: if it is just cut off, a change on one side can undo a revocation on the other"
+
+// Minority says how few of the known servers have answered, or returns "" if they are a majority. The others may then be running, and
+// take changes from another copy of the keys. Leaf nodes count only as peers of JetStream.
+func (r Roll) Minority() string {
+	if len(r.Brokers) == 0 {
+		return ""
+	}
+	home := r.Brokers[0]
+	near := slice.Filter(home.Members(), func(s *Server) bool { return !home.Far(s) })
+	clusters := sorted.Set(slice.Map(near, func(s *Server) string { return s.Cluster }), home.Regions())
+	clusters = slices.DeleteFunc(clusters, func(name string) bool { return name == "" || slices.Contains(r.Gone, name) })
+	answered, known := r.countIn(clusters)
+	// JetStream still counts the servers of a region that is gone for good.
+	regionGone := slices.ContainsFunc(home.Regions(), func(name string) bool { return slices.Contains(r.Gone, name) })
+	for _, s := range near {
+		if s.Group == nil || regionGone || s.Group.Size <= 1 {
+			continue
+		}
+		peers := slice.Filter(r.members(), func(o *Server) bool { return o.Group != nil && o.Group.Size > 1 && o.Group.Domain == s.Group.Domain })
+		if len(peers) < layout.Majority(s.Group.Size) {
+			answered = len(peers)
+			known = s.Group.Size
+		}
+	}
+	if known == 0 || answered >= layout.Majority(known) {
+		return ""
+	}
+	return fmt.Sprintf("only %d of the %d known servers answered", answered, known)
+}
+
+// countIn returns how many servers of some clusters have answered, and how many a connection or an earlier run has shown.
+func (r Roll) countIn(clusters []string) (answered, known int) {
+	members := slice.Group(r.members(), func(s *Server) string { return s.Cluster })
+	seen := slice.Group(r.Seen, func(s Seen) string { return s.Cluster })
+	missing := r.missingMembers()
+	for _, name := range clusters {
+		there := len(members[name])
+		linked := 0
+		if c := r.Brokers[0].clusters[name]; c != nil {
+			linked = len(c.Members) + len(slice.Filter(c.Absent(), func(a Absentee) bool { return a.Source == ByRoute || a.Source == ByGateway }))
+		}
+		answered += there
+		known += max(1, there+len(missing[name]), len(seen[name]), linked)
+	}
+	return answered, known
+}
+
+// Warning returns what can become of a change that no majority has taken, or "".
+func (c Coverage) Warning() string {
+	if c.Minority == "" {
+		return ""
+	}
+	return c.Minority + "; if the others still run, a change on one side can undo a revocation on the other when they meet again"
+}
+
+// AfterRevocation is [Coverage.Err] for a run that has taken access away. A minority is then not enough, whatever the user has stated.
+func (c Coverage) AfterRevocation() error {
+	if err := c.Err(); err != nil || c.Minority == "" {
+		return err
+	}
+	return exit.Refused(errors.New("the revocation may not last, because "+c.Minority), "run it again when most of the servers answer")
+}
