@@ -28,7 +28,13 @@ func LiveParams(t *testing.T, dir string) testscript.Params {
 		"daemon": runDaemon, "job": Job, "plane": servePlane, "refchain": serveRefchain, "visitor": Visitor, "putrow": putRow,
 		"holdlock": holdLock, "snapshot": snapshot, "remap": remap, "unpack": Unpack, "publicdir": publicDir, "freeaddress": FreeAddress,
 		"request": RequestAs, "natsserver": NatsServer, "reload": reloadServer, "fillaccount": fillAccount,
+		"member": member, "replicas": replicas,
 	})
+	setup := params.Setup
+	params.Setup = func(env *testscript.Env) error {
+		env.Values["members"] = members{}
+		return setup(env)
+	}
 	return params
 }
 

@@ -77,6 +77,13 @@ func (p *portPool) refill() bool {
 	return false
 }
 
+// AwaitFree returns when the port of a stopped server can be used again. A child that another test is just starting has copies of this
+// process's sockets, until it has loaded its program.
+func AwaitFree(t testing.TB, port int) {
+	t.Helper()
+	Until(t, "the port of the stopped server to be free", func() bool { return isFree(port) })
+}
+
 func isFree(port int) bool {
 	l, err := net.Listen("tcp", loopback(port))
 	if err == nil {

@@ -116,8 +116,7 @@ func (s *Servers) Start(i int) {
 		s.Processes[i].Restart()
 		return
 	}
-	// A child that another test is just starting has copies of this process's sockets, until it has loaded its program.
-	Until(s.t, "the port of the stopped server to be free", func() bool { return isFree(at.Port) })
+	AwaitFree(s.t, at.Port)
 	s.Embedded[i] = s.embed(at, config)
 }
 
