@@ -25,7 +25,8 @@ import (
 
 var (
 	// shownPorts are the ports that pages use.
-	shownPorts = []string{"4222", "4280", "4301", "4302", "4303", "4333", "4401", "4402", "4403", "8739", "8787", "9464", "9465"}
+	shownPorts = []string{"4222", "4280", "4301", "4302", "4303", "4304", "4305", "4306", "4333", "4401", "4402", "4403", "4404", "4405", "4406",
+		"4501", "4502", "4503", "4504", "4505", "4506", "8739", "8787", "9464", "9465"}
 	// defaultListeners are the flags, with their ports, by which a command listens unless it is told otherwise.
 	defaultListeners = map[string][]string{
 		"broker run": {"--listen 4222"}, "broker config": {"--listen 4222"}, "up": {"--listen 4222", "--exchange 4280"},
