@@ -60,7 +60,10 @@ func (s *Service) answer(ctx context.Context, in *rail.Request) (any, error) {
 	r := &Request{Request: in.Request, Command: in.Command, Caller: a.Caller, Mode: a.Mode, Target: in.TargetOf(a),
 		Key: a.Caller.Tokens() + "." + in.ID, service: s}
 	if check := s.checks[a.Mode]; check != nil {
-		if err := check(ctx, r); err != nil {
+		err := check(ctx, r)
+		if transient(err) || err != nil && ctx.Err() != nil {
+			return nil, ep.Refuse(ep.Unavailable, "cannot tell whether %s may act on that target: %v", a.Caller.ID, err)
+		} else if err != nil {
 			return nil, ep.Refuse(ep.PermissionDenied, "%s may not act on that target: %v", a.Caller.ID, err)
 		}
 	} else if a.Mode.NeedsRelation() {

@@ -142,7 +142,11 @@ func (r *Redeemed) Endpoint(ctx context.Context, name string) (*Endpoint, error)
 	e, err := r.holder.Endpoint(ctx, name)
 	if err == nil && !e.Descriptor.Public { // describe knows only the holder's own grants
 		var spec ep.ServiceSpec
-		if seq, _ := r.holder.readOne(ctx, ep.OfRecord, ep.ServiceKey(name, e.By.Instance, "spec"), &spec); seq != 0 {
+		seq, unread := r.holder.readOne(ctx, ep.OfRecord, ep.ServiceKey(name, e.By.Instance, "spec"), &spec)
+		if transient(unread) {
+			return nil, unread
+		}
+		if seq != 0 {
 			e.Descriptor.ClusterDigests = spec.ClusterDigests
 			err = ep.AsReceived(e.resolve(ctx))
 		}

@@ -86,7 +86,7 @@ func (l *login) stands() bool {
 	defer l.mu.Unlock()
 	next, err := l.ask()
 	if err != nil {
-		return slices.Contains([]ep.Code{ep.Unavailable, ep.DeadlineExceeded, ep.ResourceExhausted}, ep.CodeOf(err))
+		return transient(err) || slices.Contains([]ep.Code{ep.Internal, ep.Cancelled}, ep.CodeOf(err))
 	}
 	same := next.UID == l.bearer.UID && next.CredentialID == l.bearer.CredentialID
 	if same {

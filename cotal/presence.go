@@ -146,7 +146,10 @@ func (c *Conn) watchPresence(ctx context.Context, add func(key string, data []by
 		AckPolicy: nats.AckNonePolicy, InactiveThreshold: time.Second, MemoryStorage: true, Replicas: 1}})
 	for request := (&nats.Msg{Subject: "$JS.API.CONSUMER.CREATE." + stream + "." + name, Data: body}); ; {
 		var info nats.ConsumerInfo
-		if err := store.Request(ctx, c.nc, request, &info); err != nil {
+		err := store.Request(ctx, c.nc, request, &info)
+		if store.CodeOf(err) == store.CodeNoConsumer { // it has expired, or was on a server that is gone
+			return c.watchPresence(ctx, add)
+		} else if err != nil {
 			return err
 		}
 		if read, _ := sub.Delivered(); info.NumPending == 0 && read >= int64(info.Delivered.Consumer) || c.readPushed(ctx, sub, add) {

@@ -249,8 +249,8 @@ func (s *Service) deregister(ctx context.Context) {
 	defer cancel()
 	var status ep.ServiceStatus
 	_, err := s.conn.readOne(brief, ep.OfRecord, ep.ServiceKey(s.Endpoint, s.Self.Instance, "status"), &status)
-	if err != nil || status.State != ep.Ready || status.SourceSeq <= s.readySeq {
-		_, _ = s.writeStatus(ctx, ep.Stopped) // if it fails, a scatter reports the instance as missing
+	if err == nil && (status.State != ep.Ready || status.SourceSeq <= s.readySeq) {
+		_, _ = s.writeStatus(ctx, ep.Stopped) // without it, a scatter reports the instance as missing
 	}
 }
 

@@ -17,6 +17,12 @@ type metaGroup struct {
 	Replicas []struct{ Name string }
 }
 
+// Check fails unless all servers are known and answer, as an eviction needs.
+func (e *Evictor) Check(ctx context.Context) error {
+	_, err := e.roster(ctx)
+	return err
+}
+
 // roster returns the servers that must answer a scan. With an error it returns the servers that did answer.
 func (e *Evictor) roster(ctx context.Context) ([]server, error) {
 	if given := e.config.Servers; given != nil {

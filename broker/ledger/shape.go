@@ -34,7 +34,7 @@ type streamConfig struct {
 func (s *Store) Prove(ctx context.Context) error {
 	epoch := s.reader.Stats().Reconnects + 1
 	var a struct{ Config *streamConfig }
-	err := s.client(s.reader).Call(ctx, "STREAM.INFO.KV_"+s.name, nil, &a)
+	err := jsapi.ConfirmMissing(ctx, s.reader, func() error { return s.client(s.reader).Call(ctx, "STREAM.INFO.KV_"+s.name, nil, &a) })
 	var faults []string
 	switch {
 	case jsapi.CodeOf(err) == jsapi.CodeNoStream:

@@ -117,6 +117,15 @@ func (l *Log) Space() aep.Space { return l.space }
 // Ready reports whether the instance follows the stream.
 func (l *Log) Ready() bool { return l.ready.Load() && l.life.Err() == nil && l.conn.IsConnected() }
 
+// Check fails unless the leaders of both streams answer. A log can be ready without them, because it may follow a replica.
+func (l *Log) Check(ctx context.Context) error {
+	if _, err := l.firsts.get(ctx, l.firsts.prefix+"none"); err != nil {
+		return err
+	}
+	_, err := l.askLeader(ctx)
+	return err
+}
+
 // Head returns the stream's last sequence. No event that any instance has acknowledged, or that this one has read, comes after it.
 func (l *Log) Head(ctx context.Context) (uint64, error) {
 	info, err := l.info(ctx)

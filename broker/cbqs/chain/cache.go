@@ -143,7 +143,7 @@ func (c *Cache) lookUp(stream cbqs.ID) error {
 	kept, err := c.load(stream)
 	if err != nil {
 		c.warnThrottled("cannot read the saved snapshot", stream, err)
-		return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the broker cannot read its store; try again")
+		return cbqs.Errorf(cbqs.Internal, "the broker cannot read its store; try again")
 	}
 	fresh, err := c.fetch(c.ctx, stream)
 	if err = c.add(stream, kept, fresh, err); c.Latest(stream) != nil {

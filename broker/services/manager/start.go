@@ -103,7 +103,7 @@ func (s *start) execute(ctx context.Context, claim *ep.Claim) ep.Settle {
 		end.State = ep.GoalSucceeded
 	case end.Error.Code == ep.Cancelled:
 		end.State = ep.GoalCancelled
-	case end.Error.Code == ep.DeadlineExceeded:
+	case end.Error.Code == ep.DeadlineExceeded, end.Error.Code == ep.Unavailable && end.Error.Outcome == ep.Unknown:
 		end.State = ep.GoalUncertain
 	default:
 		end.State = ep.GoalFailed

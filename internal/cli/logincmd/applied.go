@@ -32,7 +32,8 @@ func recordsOf(a *app.App, f flags.LoginsFlags, keys *calloutkeys.Keys) (at targ
 	}
 	for _, home := range homes {
 		at = target.State{Home: home, Policy: keys.Space}
-		if record, _ := issuer.Recorded(at); record.Signer == calloutkeys.Public(keys.Callout.Seed) { // a damaged one says nothing
+		record, err := issuer.Recorded(at)
+		if err != nil || record.Signer == calloutkeys.Public(keys.Callout.Seed) { // one that cannot be read may be theirs
 			return at, true
 		}
 	}

@@ -30,7 +30,7 @@ type clusterFlags struct {
 	Routes         []string `group:"Cluster:" help:"That address of every server of the cluster, this one too." placeholder:"HOST:PORT"`
 	GatewayAddress string   `group:"Cluster:" help:"Where the servers of other clusters reach this one." placeholder:"HOST:PORT"`
 	Gateway        []string `group:"Cluster:" sep:"none" help:"That address of every server of another cluster. Repeat it for each cluster." placeholder:"NAME=HOST:PORT,..."`
-	Servers        int      `group:"Cluster:" help:"Number of servers in all clusters. Default: as listed, and no other cluster is smaller than this one." placeholder:"N"`
+	TotalServers   int      `group:"Cluster:" help:"Number of servers in all clusters. Default: as listed, and no other cluster is smaller than this one." placeholder:"N"`
 	Pods           int      `group:"Cluster:" default:"3" help:"Number of servers in this cluster, for -o helm." placeholder:"N"`
 
 	PeerCA           string `group:"Logins between servers:" name:"peer-ca" type:"path" help:"Admit only servers with a certificate of this CA." placeholder:"FILE"`
@@ -40,7 +40,7 @@ type clusterFlags struct {
 	PeerPasswordFile string `group:"Logins between servers:" type:"path" help:"Admit only servers with the password in this file. The output has it in plain text." placeholder:"FILE"`
 }
 
-// mostServers limits --servers and --pods.
+// mostServers limits --total-servers and --pods.
 const mostServers = 1000
 
 var (
@@ -115,7 +115,7 @@ var errOpenToServers = errors.New("anybody who reaches these servers could join 
 // common reads the flags that both formats have. It returns nil without --cluster-name.
 func (f clusterFlags) common(a *app.App) (*keydir.Cluster, error) {
 	if !a.Given["cluster-name"] {
-		return nil, a.RefuseFlags("needs --cluster-name", "", "route-address", "routes", "gateway-address", "gateway", "servers", "pods",
+		return nil, a.RefuseFlags("needs --cluster-name", "", "route-address", "routes", "gateway-address", "gateway", "total-servers", "pods",
 			"peer-ca", "peer-cert", "peer-key", "peer-secret", "peer-password-file")
 	}
 	if !clusterName().MatchString(f.Cluster) {
@@ -172,10 +172,10 @@ func (f clusterFlags) gateways() (map[string][]string, error) {
 func checkAddresses(flag string, addresses ...string) error {
 	for _, address := range addresses {
 		host, port, _ := net.SplitHostPort(address)
-		number, _ := strconv.ParseUint(port, 10, 16)
+		number, err := strconv.ParseUint(port, 10, 16)
 		ip := net.ParseIP(host)
 		named := ip != nil || hostName().MatchString(host)
-		if !named || ip.IsUnspecified() || number == 0 {
+		if !named || ip.IsUnspecified() || err != nil || number == 0 {
 			hint := "for example n1.example.com:6222; with --listen 0.0.0.0:4222, a server listens for others on all interfaces too"
 			if strings.Contains(address, "@") { // it may have a password
 				return exit.Usage(fmt.Errorf("--%s takes HOST:PORT without a login", flag), "give the password with --peer-password-file")
@@ -208,17 +208,17 @@ func (f clusterFlags) checkLayout(c *keydir.Cluster, own int) error {
 		listed += len(addresses)
 		likely += max(len(addresses), own)
 	}
-	servers := cmp.Or(f.Servers, likely)
+	servers := cmp.Or(f.TotalServers, likely)
 	if servers < listed || servers > mostServers {
-		return exit.Usage(fmt.Errorf("--servers must be %d to %d, not %d", listed, mostServers, servers), "list one address for each server")
+		return exit.Usage(fmt.Errorf("--total-servers must be %d to %d, not %d", listed, mostServers, servers), "list one address for each server")
 	}
 	votes := layout.Votes(own, listed-own)
 	if !layout.CanSplit(slices.Repeat([]int{votes}, servers)) {
 		return nil
 	}
 	hint := "list the address of every server, in --routes and in each --gateway"
-	if f.Servers == 0 {
-		hint += fmt.Sprintf("; if those are all, add --servers %d", listed)
+	if f.TotalServers == 0 {
+		hint += fmt.Sprintf("; if those are all, add --total-servers %d", listed)
 	}
 	return exit.Refused(fmt.Errorf("%d servers can elect two JetStream leaders, which then delete each other's streams: "+
 		"this one lists %d, so it leads with the votes of %d", servers, listed, votes), hint)

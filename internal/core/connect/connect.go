@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/url"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -135,10 +136,11 @@ func Cause(err error) error {
 	return err
 }
 
-// Unreachable reports whether a connect failed because no server is there yet.
+// Unreachable reports whether a connect failed because no server is there yet, or the one there is silent.
 func Unreachable(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "dial" || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
+	lost := ok && (op.Op == "dial" || op.Timeout() || errors.Is(err, syscall.ECONNRESET))
+	return lost || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
 }
 
 // Await calls dial until it finds a server, or ctx ends. It logs once that it waits.

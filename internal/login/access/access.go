@@ -149,7 +149,7 @@ func (s *Session) isService(h Identity) bool {
 // issued returns the recorded static credentials that can still connect to an account used by logins.
 func (s *Session) issued() (holders []Identity, err error) {
 	if s.dir == nil {
-		return nil, nil
+		return nil, s.unread
 	}
 	claims := map[string]*jwt.AccountClaims{} // read afresh, because the plane may have revoked keys since Open
 	for id, name := range s.accounts {

@@ -52,7 +52,7 @@ func (s *Session) Audit(ctx context.Context, allow []string) (*Audit, error) {
 		run.rows, run.readerKey = rows.New(nc), nc.Opts.Nkey
 	}
 	result.Connections = run.count(ctx, s.connections(ctx, &result.Coverage))
-	if s.dir == nil {
+	if s.dir == nil && s.unread == nil {
 		return result, ctx.Err()
 	}
 	issued, err := s.issued()

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,6 +58,7 @@ type Config struct {
 type Session struct {
 	Config
 	dir      *keydir.Dir       // nil if no directory has the accounts
+	unread   error             // why it is not known whether the directory has them
 	accounts map[string]string // maps the server's account id to the contract's account name
 	conns    []*nats.Conn
 	brokers  *brokers.Set
@@ -97,10 +99,17 @@ func (s *Session) findAccounts() (err error) {
 			id = s.Keys.Accounts[name].Account
 		}
 		if s.dir != nil {
-			if account, err := s.storedAccount(name); err == nil && (id == "" || id == account.Public) {
+			account, err := s.storedAccount(name)
+			switch {
+			case err == nil && (id == "" || id == account.Public):
 				id = account.Public
-			} else if s.dir = nil; id == "" {
+			case id == "":
 				return err
+			case err != nil && !errors.Is(err, keydir.ErrNotFound):
+				s.unread = err
+				fallthrough
+			default:
+				s.dir = nil
 			}
 		}
 		if id == "" {

@@ -2,6 +2,7 @@ package identity
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/rsa"
@@ -86,18 +87,18 @@ func (i *tokenIssuer) verifySignature(ctx context.Context, t token) error {
 	if err != nil {
 		return refuse(MalformedToken, hintJWT, "the header or the signature of the token cannot be decoded")
 	}
-	if i.tryKeys(signed) == nil {
+	if i.tryKeys(signed, nil) == nil {
 		return nil
 	}
 	// Refresh after a bad signature too: some issuers reuse the old key id for a new key, or use no ids.
-	i.cache.refresh(ctx)
-	return i.tryKeys(signed)
+	return i.tryKeys(signed, i.cache.refresh(ctx))
 }
 
-// tryKeys uses the cached keys only, never a key or a URL from the token's header.
-func (i *tokenIssuer) tryKeys(signed *jose.JSONWebSignature) error {
+// tryKeys uses the cached keys only, never a key or a URL from the token's header. stale says why the issuer may have newer ones.
+func (i *tokenIssuer) tryKeys(signed *jose.JSONWebSignature, stale error) error {
 	header := signed.Signatures[0].Header
 	keys, fetchErr := i.cache.current()
+	fetchErr = cmp.Or(fetchErr, stale)
 	var known, tried bool
 	for _, key := range keys {
 		if header.KeyID != "" && key.KeyID != header.KeyID {

@@ -131,8 +131,8 @@ func (c *keyCache) current() ([]jose.JSONWebKey, error) {
 }
 
 // refresh asks for a fetch, if the cooldown allows one, and waits for it. All logins share one deadline per fetch, and none waits
-// for an issuer whose last fetch failed, so that an issuer that hangs cannot keep the caller's workers busy.
-func (c *keyCache) refresh(ctx context.Context) {
+// for an issuer whose last fetch failed, so that an issuer that hangs cannot keep the caller's workers busy. It fails if it has stopped waiting.
+func (c *keyCache) refresh(ctx context.Context) error {
 	c.mu.Lock()
 	healthy := !c.static && c.users > 0 && c.err == nil
 	if healthy && c.pending == nil && time.Since(c.requested) >= c.options.Cooldown {
@@ -146,11 +146,13 @@ func (c *keyCache) refresh(ctx context.Context) {
 	pending, deadline := c.pending, c.started.Add(c.options.MaxWait)
 	c.mu.Unlock()
 	if !healthy || pending == nil {
-		return
+		return nil
 	}
 	select {
 	case <-pending:
+		return nil
 	case <-ctx.Done():
 	case <-time.After(time.Until(deadline)):
 	}
+	return errors.New("it has not answered yet")
 }

@@ -68,6 +68,18 @@ func (r *Reader) Prove(ctx context.Context, buckets []string) (all error) {
 	return all
 }
 
+// Try fails unless the leader of a bucket answers a read.
+func (r *Reader) Try(ctx context.Context, bucket string) error {
+	s, err := r.store(ctx, bucket)
+	if err == nil {
+		_, err = s.Get(ctx, "cotalctl.probe")
+	}
+	if errors.Is(err, ledger.ErrAbsent) {
+		return nil
+	}
+	return err
+}
+
 // Check reads all required rows concurrently and returns their earliest expiry, or the zero time if none expires. An expiry always falls in
 // a later second than now. The error is the [*identity.Refusal] of the first row that fails.
 func (r *Reader) Check(ctx context.Context, needs []login.Need, now time.Time) (end time.Time, err error) {

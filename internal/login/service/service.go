@@ -25,6 +25,9 @@ import (
 
 // Config describes a service.
 type Config struct {
+	// Try fails if the process that has the service cannot work. It may be nil.
+	Try func(context.Context) error
+
 	Keys   *calloutkeys.Keys
 	Load   func() (*login.Rules, error) // reads rules and contract, at the start and at each reload
 	Log    *slog.Logger                 // nil logs nothing
@@ -55,6 +58,7 @@ type Service struct {
 	rules   *live.Rules
 	running atomic.Pointer[callout.Service]
 	herd    herd
+	trial   daemon.Trial
 
 	unloaded atomic.Value  // the string that says why the last reload has failed
 	changed  chan struct{} // signaled when the report may have changed
@@ -68,7 +72,7 @@ func New(c Config) (*Service, error) {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	s.metrics = newMetrics(s.Ready, c.Buffer)
+	s.metrics = newMetrics(func() bool { return s.Ready() && s.trial.Passed(s.try) }, c.Buffer)
 	s.metrics.registry.MustRegister(newIssuerKeys(s))
 	newIssuer := mint.NewConfigIssuer
 	if c.Keys.OperatorMode() {

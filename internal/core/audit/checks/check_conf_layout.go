@@ -3,7 +3,7 @@ package checks
 import (
 	"cmp"
 	"fmt"
-	"net"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -32,7 +32,7 @@ var layoutChecks = []*Check{{
 type member struct {
 	*inventory.Server
 	cluster   string
-	routes    []string            // the addresses that it dials
+	routes    []string            // the addresses that it dials, each as HOST PORT
 	gateways  map[string][]string // the same for each other cluster
 	route     string              // its own addresses; the host is "" if it listens on all interfaces
 	gateway   string
@@ -91,12 +91,12 @@ func ownAddress(listener *natsconf.Node) string {
 	host := listener.Get("host").Text()
 	port := fmt.Sprint(cmp.Or(listener.Get("port"), listener.Get("listen"), &natsconf.Node{}).Value)
 	for _, key := range []string{"listen", "advertise", "cluster_advertise"} {
-		if h, p, err := net.SplitHostPort(listener.Get(key).Text()); err == nil {
-			host = h
-			port = p
+		if at := (url.URL{Host: listener.Get(key).Text()}); at.Port() != "" {
+			host = at.Hostname()
+			port = at.Port()
 		}
 	}
-	if net.ParseIP(host).IsUnspecified() {
+	if ip, _ := netip.ParseAddr(host); ip.IsUnspecified() {
 		host = ""
 	}
 	return joinAddress(host, port)
@@ -106,15 +106,20 @@ func joinAddress(host, port string) string {
 	if strings.EqualFold(host, "localhost") {
 		host = "127.0.0.1"
 	}
-	return net.JoinHostPort(strings.ToLower(host), port)
+	return strings.ToLower(host) + " " + port
 }
 
 // mayBe reports whether an address that is dialled can be a server's own. A name may stand for any host.
 func mayBe(own, dialled string) bool {
-	host, port, _ := net.SplitHostPort(own)
-	otherHost, otherPort, err := net.SplitHostPort(dialled)
-	comparable := host != "" && (net.ParseIP(host) == nil) == (net.ParseIP(otherHost) == nil)
-	return err != nil || port == otherPort && (!comparable || host == otherHost)
+	host, port, _ := strings.Cut(own, " ")
+	otherHost, otherPort, known := strings.Cut(dialled, " ")
+	alike := host != "" && isIP(host) == isIP(otherHost)
+	return !known || port == otherPort && (!alike || host == otherHost)
+}
+
+func isIP(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return err == nil
 }
 
 // joined reports whether the first server dials the second, or both dial the same one.

@@ -86,6 +86,7 @@ type Instance struct {
 	rules    *live.Rules
 	rows     *rows.Reader
 	makers   makers
+	trial    daemon.Trial
 	ledger   *nats.Conn
 	stopping context.Context // cancelled first by Stop, to end streams, sockets and waiting hooks
 	stop     context.CancelFunc
@@ -190,7 +191,7 @@ func (i *Instance) Wait(ctx context.Context) error {
 // Reload reads the logins file again. After an error the old rules still apply.
 func (i *Instance) Reload() error { return i.rules.Reload() }
 
-// Ready reports whether the instance can store and deliver events now.
+// Ready reports whether the instance is connected, and follows the events.
 func (i *Instance) Ready() bool {
 	return i.stopping.Err() == nil && i.Log.Ready() && i.ledger.IsConnected()
 }
@@ -202,5 +203,6 @@ func (i *Instance) healthy() bool {
 
 // Probes serves /metrics, /healthz and /readyz.
 func (i *Instance) Probes() http.Handler {
-	return daemon.Probes(daemon.WithRuntime(i.metrics.registry), i.healthy, i.Ready, lasting.Silent)
+	works := func() bool { return i.Ready() && i.trial.Passes(i.Log.Check) }
+	return daemon.Probes(daemon.WithRuntime(i.metrics.registry), i.healthy, works, lasting.Silent)
 }

@@ -26,7 +26,9 @@ func newMetrics(i *Instance) *metrics {
 	m.stale = m.add.NewGauge(prometheus.GaugeOpts{Name: "rules_stale", Help: "1 if the last reload failed and older rules still apply."})
 	m.unreadable = m.add.NewGauge(prometheus.GaugeOpts{Name: "rows_unreadable", Help: "1 if a bucket of required entries failed its last check."})
 	m.add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that could not be written."}, i.config.Buffer.Dropped)
-	m.gauge("ready", "1 if this instance can store and deliver events.", func() float64 { return daemon.Bit(i.Ready()) })
+	m.gauge("ready", "1 if this instance can store and deliver events.", func() float64 {
+		return daemon.Bit(i.Ready() && i.trial.Passed(i.Log.Check))
+	})
 	m.gauge("logins", "Tokens that have a connection to the broker.", func() float64 { return float64(i.Logins.Len()) })
 	return m
 }

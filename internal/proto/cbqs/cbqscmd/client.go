@@ -174,7 +174,7 @@ func cbqsRefusalHint(e *cbqs.Error) string {
 	case cbqs.SlowConsumer:
 		return "read faster, and resume from the last sequence with --from"
 	case cbqs.StreamUnknownToBroker, cbqs.ChainInstanceMismatch:
-		return "the endpoint belongs to another provider or chain, or the stream is only a few seconds old: check --url and --chain"
+		return "the endpoint belongs to another provider or chain, the stream is only a few seconds old, or the provider cannot reach the chain now: check --url and --chain"
 	}
 	if !e.Code.Known() {
 		return fmt.Sprintf("this version does not know the code: ask the provider; the details are %q", e.Details)

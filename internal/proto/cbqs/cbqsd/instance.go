@@ -157,6 +157,9 @@ func (i *Instance) Ready() error {
 	if t == nil {
 		return errors.New("this instance is not the writer")
 	}
+	if t.front != nil && !t.front.IsConnected() {
+		return errors.New("the connection for requests over NATS is down")
+	}
 	return cmp.Or(t.store.Ready(), t.chain.Ready())
 }
 

@@ -32,6 +32,7 @@ type term struct {
 	queues  *queue.Queues
 	sockets *socket.Handler
 	native  *native.Service // nil without Servers.Native
+	front   *nats.Conn      // likewise
 	closers []func()
 }
 
@@ -133,6 +134,7 @@ func (i *Instance) open(t *term) error {
 	if front == nil {
 		return nil
 	}
+	t.front = front
 	t.native, err = native.Start(native.Config{Conn: front, Space: c.Servers.Space, Queues: t.queues, Chain: t.chain, Fenced: t.store.Done(),
 		Now: c.Now, Log: i.log})
 	if err == nil {

@@ -54,13 +54,14 @@ func (f clientFlags) renewal(a *app.App) cotal.Option {
 	return cotal.Renewal(func(context.Context) ([]byte, error) {
 		text, err := f.read()
 		if err == nil && isSecret(text) {
-			if text, err = f.fetch(a, text); err != nil && worthRetrying(err, true) {
-				if failure, _ := errors.AsType[*api.Error](err); failure == nil && err.Error() != warned { // the plane itself has not answered
-					warned = err.Error()
-					fmt.Fprintf(a.Stderr, "cotalctl: warning: the credential is not renewed yet, trying again: %s\n", textfmt.Escape(warned))
-				}
-				return nil, err
+			text, err = f.fetch(a, text)
+		}
+		if err != nil && worthRetrying(err, true) { // also a file that is being replaced
+			if failure, _ := errors.AsType[*api.Error](err); failure == nil && err.Error() != warned { // the plane itself has not answered
+				warned = err.Error()
+				fmt.Fprintf(a.Stderr, "cotalctl: warning: the credential is not renewed yet, trying again: %s\n", textfmt.Escape(warned))
 			}
+			return nil, err
 		}
 		if err != nil {
 			return nil, ep.Refuse(ep.Unauthenticated, "%v", err)

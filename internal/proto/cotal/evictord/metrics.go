@@ -27,7 +27,10 @@ type metrics struct {
 func newMetrics(p *Process) metrics {
 	registry := prometheus.NewRegistry()
 	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_evictor_", registry))
-	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "ready", Help: "As /readyz."}, func() float64 { return daemon.Bit(p.Ready()) })
+	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "ready", Help: "As /readyz."}, func() float64 {
+		pooled := p.config.Pool != nil // the evictors of many spaces would all ask the same servers
+		return daemon.Bit(p.Ready() && (pooled || p.trial.Passed(p.try)))
+	})
 	if dropped := p.config.LogDropped; dropped != nil {
 		add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that were lost."}, dropped)
 	}
@@ -43,7 +46,7 @@ func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz. The process is healthy while it runs: it exits if it needs a restart.
 func (p *Process) Endpoints() http.Handler {
-	return daemon.Probes(p.metrics.registry, func() bool { return true }, p.Ready, lasting.Silent)
+	return daemon.Probes(p.metrics.registry, func() bool { return true }, p.works, lasting.Silent)
 }
 
 func (p *Process) observe(o evictor.Outcome) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
@@ -54,6 +55,7 @@ type Process struct {
 	current         atomic.Pointer[session]
 	draining        sync.WaitGroup // waits for replaced sessions to close
 	metrics         metrics
+	trial           daemon.Trial
 	warnings        warnings
 }
 
@@ -101,6 +103,17 @@ func (p *Process) Run(ctx context.Context, servers string, attrs ...any) error {
 func (p *Process) Ready() bool {
 	s := p.current.Load()
 	return s != nil && s.connected()
+}
+
+// works reports whether the evictor is ready, and can confirm an eviction.
+func (p *Process) works() bool { return p.Ready() && p.trial.Passes(p.try) }
+
+func (p *Process) try(ctx context.Context) error {
+	s := p.current.Load()
+	if s == nil {
+		return errors.New("the evictor has stopped")
+	}
+	return s.evictor.Check(ctx)
 }
 
 func explained(servers string, err error) error {

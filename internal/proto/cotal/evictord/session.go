@@ -31,6 +31,7 @@ type session struct {
 	conns   []*nats.Conn // in the order of credentials.all
 	closers []func()     // closers[i] closes conns[i]
 	service *evictor.Service
+	evictor *evict.Evictor
 	closed  chan error // receives an error when a server closes a connection permanently
 }
 
@@ -64,6 +65,7 @@ func (p *Process) start(ctx context.Context, servers string, s *session) (err er
 	config.Evictor, err = evict.New(evict.Config{Observer: observer, Kicker: kicker, Accounts: s.accounts,
 		Wait: p.wait(observer), Timeout: p.config.Timeout, Listening: s.serve.account(), Roster: p.config.Pool.rosterOf(observer)})
 	if err == nil {
+		s.evictor = config.Evictor
 		s.service, err = evictor.Serve(serve, config)
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
 
@@ -61,18 +62,25 @@ func (h *Host) Served() (names []string) {
 	return names
 }
 
-// Endpoints serves /metrics, /healthz, /readyz and /statusz. A space that fails does not make the process unready.
+// Endpoints serves /metrics, /healthz, /readyz and /statusz. A space that fails does not make the process unready while another works.
 func (h *Host) Endpoints() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{h}, prometheus.NewCounterFunc(
 		prometheus.CounterOpts{Name: "cotalctl_spaces_log_dropped_total", Help: "Log lines that were lost."}, h.parts.Plane.Buffer.Dropped))
 	mux := http.NewServeMux()
-	mux.Handle("/", daemon.Probes(daemon.WithRuntime(registry), func() bool { return true }, h.ready.Load, lasting.Silent))
+	mux.Handle("/", daemon.Probes(daemon.WithRuntime(registry), func() bool { return true }, h.works, lasting.Silent))
 	mux.HandleFunc("GET /statusz", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(h.Status()) // fails only if the client has disconnected
 	})
 	return mux
+}
+
+// works reports whether the process waits for another, has no space to serve, or can serve one.
+func (h *Host) works() bool {
+	wanted := slice.Filter(h.Status().Spaces, func(s SpaceStatus) bool { return s.wanted })
+	works := func(s SpaceStatus) bool { return s.running != nil && s.running.Plane.Works() }
+	return h.ready.Load() && (len(wanted) == 0 || slices.ContainsFunc(wanted, works))
 }
 
 // collector exports the metrics of each running space with the label space.

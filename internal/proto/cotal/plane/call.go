@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -19,7 +20,9 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/problem"
+	"github.com/cotalctl/cotalctl/internal/core/signer"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/proto/cotal/plane/api"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -75,6 +78,9 @@ func (s *Server) answer(c *call, handle func(context.Context) error) (failure *a
 	}
 	if err != nil {
 		failure = failureOf(err)
+		if ctx.Err() != nil && !undecided(failure) { // a read that the refusal rests on may have been cut short
+			failure = &api.Error{Code: api.Unavailable, Message: "the plane was interrupted: " + failure.Message, Hint: "run this again"}
+		}
 		level, message, code = slog.LevelWarn, "declined", failure.Code
 		note(ctx, "code", code, "detail", fmt.Sprintf("%.2048s", problem.Redact(err.Error())))
 	}
@@ -147,8 +153,19 @@ func failureOf(err error) *api.Error {
 	return failure
 }
 
-// badRequest converts an error of the compiler or the minter into a bad request, and keeps its hint.
+// undecided reports whether an error says only that the plane could not find out. Nothing may be concluded from it.
+func undecided(err error) bool {
+	return err != nil && failureOf(err).Status() >= http.StatusInternalServerError
+}
+
+// badRequest converts an error of the compiler or the minter into a bad request, and keeps its hint. A key that cannot be read or used
+// is no fault of the request.
 func badRequest(err error) error {
+	_, unsigned := errors.AsType[*signer.AgentError](err)
+	_, unread := errors.AsType[*fs.PathError](err)
+	if unsigned || unread {
+		return api.Errorf(api.Unavailable, exit.Advice(err), "%v", err)
+	}
 	hint := ""
 	var problems problem.Problems
 	var hinted interface{ Hint() string }

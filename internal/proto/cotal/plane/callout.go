@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/internal/base/files"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
@@ -33,7 +34,7 @@ func (s *Server) startCallout(ctx context.Context) error {
 		return err
 	}
 	s.callout, err = service.New(service.Config{Keys: secrets, Load: func() (*login.Rules, error) { return s.issuing().rules, s.untaken },
-		Reports: true, People: s.people,
+		Reports: true, People: s.people, Try: s.try,
 		Reader: (&readerFile{server: s}).current, Suffix: space.SelfRenewing,
 		Log: s.log.With("part", "callout"), Buffer: s.config.Buffer, Rest: s.config.Recheck})
 	if err != nil {
@@ -56,6 +57,18 @@ func (s *Server) startCallout(ctx context.Context) error {
 	}
 	return nil
 }
+
+// try fails if the plane cannot read its ledger, or issues no credentials.
+func (s *Server) try(ctx context.Context) error {
+	_, err := s.plane.Resolve(ctx, registration.Services)
+	if undecided(err) {
+		return err
+	}
+	return s.checkFit(false)
+}
+
+// Works reports whether the plane can answer now.
+func (s *Server) Works() bool { return s.callout.Works() }
 
 // readerFile keeps the credential with which callouts read the ledger.
 type readerFile struct {

@@ -183,10 +183,16 @@ func (s *Server) removeEndpoint(ctx context.Context, in api.InstanceName) ([]str
 	if wire.ValidEndpoint(in.Endpoint) && registration.Reserved(in.Endpoint) {
 		return nil, errReserved(in.Endpoint)
 	}
-	head, names, _ := s.selectInstances(ctx, in) // Remove reports the error
+	head, names, err := s.selectInstances(ctx, in)
+	if undecided(err) { // Remove reports any other error
+		return nil, err
+	}
 	var unrevoked error
 	for _, name := range names {
 		h, before, err := s.find(ctx, api.Operation{Who: api.Who{Name: head.Owner + "." + head.Instances[name]}})
+		if undecided(err) {
+			return nil, err
+		}
 		if err != nil { // an unfinished registration may have no principal
 			continue
 		}

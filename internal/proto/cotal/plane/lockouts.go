@@ -136,7 +136,8 @@ func (s *Server) revokeForgotten(ctx context.Context, h wire.Holder) error {
 
 // holds reports whether an operation is done, or only waits for a server. The plane finishes such an operation by itself.
 func holds(err error) bool {
-	return err == nil || cotal.CodeOf(err) == cotal.Unavailable && !cotal.NoRoom(err)
+	waits := cotal.CodeOf(err) == cotal.Unavailable || errors.Is(err, cotal.ErrUnfinished) && undecided(err)
+	return err == nil || waits && !cotal.NoRoom(err)
 }
 
 // retireForGood retires a lifecycle, and remembers that.

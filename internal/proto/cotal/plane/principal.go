@@ -111,7 +111,11 @@ func (s *Server) takeover(ctx context.Context, in api.Operation) (none api.Outco
 	} else if len(instances) > 0 {
 		return s.takeoverWith(ctx, in, h, status, instances)
 	}
-	if secret, _, err := s.plane.Secret(ctx, h); err == nil && secret.Epoch <= in.Epoch && in.Epoch < status.Epoch {
+	secret, _, err := s.plane.Secret(ctx, h)
+	if undecided(err) {
+		return none, err
+	}
+	if err == nil && secret.Epoch <= in.Epoch && in.Epoch < status.Epoch {
 		in.Epoch = status.Epoch // only changes of grants have ended that epoch, and its secret is still valid
 	}
 	if in.Epoch != 0 && in.Epoch != status.Epoch && pending(status) != takeover {

@@ -122,6 +122,9 @@ func (s *Server) retireFor(ctx context.Context, caller string, target wire.Holde
 		return api.Errorf(api.BadRequest, "", "opId is missing")
 	}
 	status, err := s.plane.Show(ctx, target.Principal)
+	if undecided(err) {
+		return err
+	}
 	if err == nil && status.Grants[endpointKey] != nil {
 		_, err := s.retire(ctx, api.Operation{Who: api.Who{Name: target.Dot()}, UID: target.LifecycleUID}) // also removes the principal's instance
 		return err

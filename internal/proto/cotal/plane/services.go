@@ -108,7 +108,8 @@ func (s *Server) hasServicesSecret(ctx context.Context) error {
 		return api.Errorf(api.Unauthenticated, "write one with cotalctl services secret", "the secret was not issued for this plane's services")
 	}
 	current, err := s.plane.Resolve(ctx, registration.Services)
-	if err == nil && current.LifecycleUID != uid || err != nil && cotal.CodeOf(err) != cotal.Unavailable {
+	ended := cotal.CodeOf(err) == cotal.Expired || cotal.CodeOf(err) == cotal.NotFound
+	if ended || err == nil && current.LifecycleUID != uid {
 		return api.Errorf(api.Unauthenticated, "write a new one with cotalctl services secret", "the secret belongs to a retired lifecycle of the services")
 	}
 	return err
@@ -225,7 +226,23 @@ func (s *Server) servicesRoot(ctx context.Context, by ep.Incarnation) (root cota
 		defer kept.mu.Unlock()
 		kept.of, kept.root = by, root
 	}
+	if cotal.CodeOf(err) == cotal.PermissionDenied {
+		err = s.unlessTakenOver(ctx, by, err)
+	}
 	return root, err
+}
+
+// unlessTakenOver returns the refusal of an incarnation's root credential only if no takeover is the cause. A copy of the services exits
+// over that refusal, but after a takeover it joins again.
+func (s *Server) unlessTakenOver(ctx context.Context, by ep.Incarnation, refusal error) error {
+	status, err := s.plane.Show(ctx, registration.Services)
+	switch {
+	case err != nil:
+		return err
+	case status.Epoch != by.Epoch || pending(status) == takeover:
+		return api.Errorf(api.Expired, "", "epoch %d of the services has ended", by.Epoch)
+	}
+	return refusal
 }
 
 func (s *Server) loginService(ctx context.Context, in api.ServiceLogin) (none api.Bearer, err error) {
@@ -271,7 +288,10 @@ func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcom
 		}
 		return s.issue(ctx, o, h, in.Epoch, false)
 	case in.Do == api.DoTakeover && in.Epoch != 0:
-		_, status, _ := s.find(ctx, o) // on an error, s.takeover below reports it
+		_, status, err := s.find(ctx, o)
+		if err != nil {
+			return none, err
+		}
 		if endpoint, ok := status.Grants[endpointKey].(string); ok {
 			lock := s.lockOf(endpoint).RLocker()
 			lock.Lock()

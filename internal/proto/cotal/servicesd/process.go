@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services"
 	"github.com/cotalctl/cotalctl/broker/services/lease"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
@@ -55,6 +56,7 @@ type Process struct {
 	config  Config
 	lease   lease.Lease
 	metrics metrics
+	trial   daemon.Trial
 	state   atomic.Value         // one of the states below
 	term    atomic.Pointer[term] // the last one
 
@@ -88,6 +90,15 @@ func (p *Process) Working() bool { return p.state.Load() == working }
 
 // Ready reports whether this copy is working or is waiting for another copy's lease, and has all its connections.
 func (p *Process) Ready() bool { return p.state.Load() != starting && p.term.Load().connected() }
+
+// works reports whether this copy is ready, and can read the lease.
+func (p *Process) works() bool {
+	return p.Ready() && p.trial.Passes(func(ctx context.Context) error {
+		t := p.term.Load()
+		_, err := lease.Holder(ctx, t.supervisor, t.env.Space)
+		return err
+	})
+}
 
 // Run waits for the lease and works until ctx ends, and then stops cleanly. It waits indefinitely for an unreachable plane or server. It
 // fails only if retrying cannot help.

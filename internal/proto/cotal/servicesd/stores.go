@@ -67,7 +67,10 @@ func proveStream(ctx context.Context, nc *nats.Conn, floor api.Floor) (uint64, e
 			Last uint64 `json:"last_seq"`
 		}
 	}
-	if err := store.Request(ctx, nc, &nats.Msg{Subject: "$JS.API.STREAM.INFO." + floor.Name}, &info); store.CodeOf(err) == jsapi.CodeNoStream {
+	ask := func() error {
+		return store.Request(ctx, nc, &nats.Msg{Subject: "$JS.API.STREAM.INFO." + floor.Name}, &info)
+	}
+	if err := jsapi.ConfirmMissing(ctx, nc, ask); store.CodeOf(err) == jsapi.CodeNoStream {
 		return 0, fmt.Errorf("%w: it does not exist", errBelowFloor)
 	} else if err != nil {
 		return 0, err

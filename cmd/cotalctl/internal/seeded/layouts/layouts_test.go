@@ -156,7 +156,7 @@ func drawFlags(r *rand.Rand) (commands []string) {
 	}
 	shared := []string{"", " --listen 0.0.0.0:4222"}[r.IntN(2)] + " --peer-password-file PASSWORD"
 	if r.IntN(2) == 0 {
-		shared += fmt.Sprint(" --servers ", servers)
+		shared += fmt.Sprint(" --total-servers ", servers)
 	}
 	for c, members := range clusters {
 		var gateways string

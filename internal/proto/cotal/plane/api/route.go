@@ -55,7 +55,7 @@ func (e *Error) Status() int {
 		return http.StatusNotFound
 	case Conflict, FailedPrecondition, "already-exists":
 		return http.StatusConflict
-	case Unavailable, "deadline-exceeded":
+	case Unavailable, "deadline-exceeded", "cancelled":
 		return http.StatusServiceUnavailable
 	case Internal:
 		return http.StatusInternalServerError
