@@ -380,7 +380,7 @@ func TestChecksNotAskedForAreNotListed(t *testing.T) {
 		got[c.ID]++
 	}
 	if diff := cmp.Diff(map[string]int{"D001": 1, "D006": 3, "D007": 3, "D008": 3, "D009": 3, "D010": 3, "D012": 3, "D013": 3, "D014": 3, "D015": 3,
-		"D018": 3, "D020": 1, "D029": 3, "D069": 3}, got); diff != "" {
+		"D018": 3, "D020": 1, "D029": 3, "D069": 3, "D076": 1}, got); diff != "" {
 		t.Error(diff)
 	}
 	if code := new(doctor.Report).ExitCode(); code != 1 {

@@ -36,6 +36,7 @@ var spaceFiles = []struct{ name, rule, text string }{
 	{"log.jsonl", keydir.Stays, "SIDE"},
 	{"log-open.json", keydir.Stays, "SIDE"},
 	{"restoring.json", keydir.Stays, "SIDE"},
+	{"stores.json", keydir.Stays, "SIDE"},
 
 	{"space.yaml", keydir.Follows, ""}, // the caller of Join writes it
 	{"policy.yaml", keydir.Follows, "SIDE"},

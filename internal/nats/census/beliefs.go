@@ -14,7 +14,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
-	"github.com/cotalctl/cotalctl/internal/nats/layout"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
 )
 
@@ -39,9 +38,6 @@ func (c *Census) Disagreement() string {
 		}
 		if len(said) > 1 {
 			return strings.Join(said, "; ")
-		}
-		if layout.CanSplit(slices.Repeat([]int{layout.Majority(servers[0].Group.Size)}, len(servers))) {
-			return fmt.Sprintf("%s, but %d answer", said[0], len(servers))
 		}
 	}
 	return ""
