@@ -42,6 +42,7 @@ type site struct {
 	wait     time.Duration // how long a change waits for the server
 	port     int
 	server   *server.Server
+	first    *member                    // has the place of server in a cluster
 	running  atomic.Pointer[os.Process] // the latest command
 }
 
@@ -134,9 +135,13 @@ func (s *site) deploy() {
 	s.Helper()
 	s.commit()
 	config := s.path.prepare(s)
-	s.write(serverConfig, regexp.MustCompile(`(?m)^listen: .*`).ReplaceAllString(config, fmt.Sprintf(`listen: "127.0.0.1:%d"`, s.port)))
+	s.write(serverConfig, listenOn(config, s.port))
 	s.start()
 	s.job().want(0)
+}
+
+func listenOn(config string, port int) string {
+	return regexp.MustCompile(`(?m)^listen: .*`).ReplaceAllString(config, fmt.Sprintf(`listen: "127.0.0.1:%d"`, port))
 }
 
 // change commits the design, and runs the job.
