@@ -30,6 +30,9 @@ func revokedSuite(shape topology) suite {
 		cutOff.NotApplicable = healthy.NotApplicable
 	}
 	checks := []check{healthy, cutOff}
+	if shape == inCluster {
+		checks = append(checks, splitChecks()...)
+	}
 	if shape == oneServer {
 		checks = slices.Concat(anyTopologyChecks(), restoreChecks())
 	}
