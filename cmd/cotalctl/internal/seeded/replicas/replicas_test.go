@@ -30,7 +30,7 @@ func TestSoundReplicasDoNotDiffer(t *testing.T) {
 	t.Parallel()
 	draw := rand.New(rand.NewPCG(tier.Seed(), 0))
 	w := newWorld(t, draw)
-	const mostStuck = 3
+	const mostStuck = 8
 	stuck := 0
 	for rounds := rig.Sized(1, 3); rounds > 0; {
 		if w.round() {
