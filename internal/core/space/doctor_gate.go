@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/record"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // FitRequest makes a command run the doctor before it writes anything.
@@ -43,7 +45,8 @@ type Fitness struct {
 	survey *survey       // nil if the doctor was skipped
 	entry  keydir.LogEntry
 
-	servers []doctor.ReportServer // the servers that passed; empty if the doctor was skipped
+	servers  []doctor.ReportServer // the servers that passed; empty if the doctor was skipped
+	diverged map[[2]string]string  // see [census.Beliefs]; nil unless the accounts' health was asked for
 }
 
 // GateChecks must all pass before a write: every server answers and meets the contract's needs. Other failed checks are only warnings.
@@ -80,6 +83,10 @@ func (f *Fitness) refuseUnhealthy(accountKeys map[string]string) error {
 		return nil
 	}
 	report := doctor.Report{Checks: f.survey.faults(accountKeys)}
+	for _, at := range slices.SortedFunc(maps.Keys(f.diverged), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
+		report.Checks = append(report.Checks, doctor.Result{ID: storeChecks[0], Title: "stream replicas", Status: doctor.Fail, Object: "stream " + at[1],
+			Got: "its replicas differ: " + f.diverged[at], Want: "the same messages in every replica", Hint: "cotalctl doctor shows the repair"})
+	}
 	if len(report.Checks) == 0 {
 		return nil
 	}
@@ -130,7 +137,15 @@ func (d *Dialer) AskDoctor(r FitRequest, accountKeys map[string]string) (*Fitnes
 	if err := d.Env.refuseUnfit(withoutNeededListeners(LoginsOf(d.contract, d.topology, allAccounts), report)); err != nil {
 		return nil, err
 	}
-	f.servers, d.fitIDs = report.Servers, serverIDs(report.Servers)
+	f.servers = report.Servers
+	d.fitIDs = serverIDs(report.Servers)
+	if health != nil && health.Accounts != nil && len(f.servers) > 1 { // no server's own health shows that its replica differs
+		beliefs, err := census.Compare(d.Env.Context, nc, accountKeys)
+		if err != nil {
+			return nil, err
+		}
+		f.diverged = beliefs.Diverged
+	}
 	if !d.belongsToSpace() { // the command is a mint; a command with a Space checks resolver_pinned_accounts after its push
 		return f, d.checkPinned(nc)
 	}
@@ -191,7 +206,7 @@ func newSurvey(snapshot *doctor.Snapshot, expect doctor.Expect) *survey {
 		return doctor.Judge(&settings, f, expect)
 	}
 	s.faults = func(keys map[string]string) []doctor.Result {
-		if !snapshot.Health.Complains() && !snapshot.Disagrees() {
+		if !snapshot.Health.Complains() {
 			return nil
 		}
 		e := expect

@@ -32,7 +32,7 @@ const (
 
 // Requests returns the subjects that this package publishes to.
 func Requests() []string {
-	kinds := []string{varz, routez, gatewayz, leafz, statsz, accountz, connz, healthz}
+	kinds := []string{varz, routez, gatewayz, leafz, statsz, accountz, connz, healthz, jsz}
 	return append(slice.Map(kinds, func(kind string) string { return sysapi.Ping + kind }), sysapi.Lookup("*"))
 }
 
