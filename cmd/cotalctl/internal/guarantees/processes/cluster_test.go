@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,13 +70,17 @@ func (c *cluster) spawn(args string) rig.ShellJob {
 
 // add returns a new process with its balancer, and starts nothing.
 func (c *cluster) add(path string) *process {
-	c.processes[path] = &process{path: path, balancer: startBalancer(c.T, c.servers[0])}
+	c.processes[path] = &process{path: path, balancer: startBalancer(c.T, c.servers[0]), probes: map[string]string{}}
 	return c.processes[path]
 }
 
 // launch starts the first copy of a process, and waits until its output matches ready.
 func (c *cluster) launch(p *process, args, ready string) {
-	p.another = func() rig.ShellJob { return c.spawn(args + " --server " + p.balancer.url) }
+	command := strings.Trim(strings.Fields(args)[0], "'")
+	p.another = func() rig.ShellJob {
+		p.probes[command] = freeAddress(c.T)
+		return c.spawn(args + " --metrics " + p.probes[command] + " --server " + p.balancer.url)
+	}
 	p.working = p.another()
 	c.Await(ready, p.working.Output)
 }

@@ -27,6 +27,8 @@ type process struct {
 	working  rig.ShellJob
 	another  func() rig.ShellJob // starts a further copy, and does not wait for it
 	output   func() string       // of a process that has no working copy
+	probes   map[string]string   // the address of --metrics, by the name of the command
+	faults   []string            // the violations that were seen during the last fault
 }
 
 // job is one kind of work that needs a process.
@@ -108,7 +110,7 @@ func (k check) appliesTo(path string) bool { return k.notApplicable[path] == "" 
 // TestOutages has the subtests SCENARIO/DEPLOYMENT/CHECK/PATH.
 func TestOutages(t *testing.T) {
 	t.Parallel()
-	for _, s := range scenarios {
+	for _, s := range append(scenarios, split) {
 		for _, d := range deployments {
 			applies := func(k check) bool { return slices.ContainsFunc(d.paths, k.appliesTo) }
 			if !slices.ContainsFunc(s.checks, applies) {
@@ -143,7 +145,8 @@ func (k check) run(c *cluster, paths []string) {
 	violations := k.watch(c, affected)
 	for _, p := range affected {
 		p.balancer.delay.Store(0)
-		found := append(violations[p.path], p.wrongEffects()...)
+		found := slices.Concat(p.faults, violations[p.path], p.wrongEffects())
+		p.faults = nil
 		named := strings.Contains(p.log(), "server "+c.servers[0].Name()+" at ")
 		if k.names && !named {
 			found = append(found, "the process does not name the silent server")
@@ -176,5 +179,9 @@ func TestPage(t *testing.T) {
 			suite.Checks = append(suite.Checks, guarantee.Check[*process]{Name: k.name, NotApplicable: k.notApplicable, Gaps: k.gaps})
 		}
 	}
-	guarantee.CheckPage(t, "Processes", paths, suite)
+	probes := guarantee.Suite[*process]{Name: "9 not ready if cut off"}
+	for _, k := range split.checks {
+		probes.Checks = append(probes.Checks, guarantee.Check[*process]{Name: k.name, NotApplicable: k.notApplicable, Gaps: k.gaps})
+	}
+	guarantee.CheckPage(t, "Processes", paths, suite, probes)
 }

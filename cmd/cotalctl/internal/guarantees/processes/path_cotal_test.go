@@ -83,6 +83,7 @@ func startHost(t *testing.T, s setup) *cluster {
 func (c *cotalSpace) startPlane() {
 	p := c.add(onPlane)
 	probes := freeAddress(c.T)
+	p.probes["evictor"] = probes
 	evictor := c.spawn("plane evictor --server " + p.balancer.url + " --metrics " + probes + c.authTimeout)
 	c.Await(`"msg":"ready"`, evictor.Output)
 	c.launch(p, "plane serve --exchange "+c.exchange, `^http://`)
