@@ -73,7 +73,7 @@ func (p Place) status() (*status, error) {
 
 func (p Place) page(name string, into any) error {
 	client := http.Client{Timeout: Patience}
-	reply, err := client.Get("http://" + loopback(p.Monitor) + "/" + name)
+	reply, err := client.Get("http://" + p.machine().address(p.Monitor) + "/" + name)
 	if err == nil {
 		defer reply.Body.Close()
 		err = json.NewDecoder(reply.Body).Decode(into)

@@ -30,7 +30,8 @@ type Place struct {
 type clusterPorts struct {
 	name             string
 	routes, gateways []int
-	relays           []int // if set, the servers reach each other's routes only through these ports
+	relays           []int     // if set, the servers reach each other's routes only through these ports
+	machines         []machine // if set, each server has a network namespace and an address of its own
 }
 
 // Places lays out a cluster "test" of n servers, n1 and so on. One server stands alone.
@@ -68,7 +69,15 @@ func layOut(t testing.TB, clusters []Cluster) (places []Place) {
 }
 
 // Address is the host and port for clients.
-func (p Place) Address() string { return loopback(p.Port) }
+func (p Place) Address() string { return p.machine().address(p.Port) }
+
+// machine returns the zero value for a server on the test's own loopback.
+func (p Place) machine() machine {
+	if p.clusters == nil || p.clusters[p.cluster].machines == nil {
+		return machine{}
+	}
+	return p.clusters[p.cluster].machines[p.index]
+}
 
 // URL is the client URL.
 func (p Place) URL() string { return "nats://" + p.Address() }
@@ -79,6 +88,13 @@ func (p Place) Links() (text string) {
 	if own.relays != nil {
 		text += fmt.Sprintf("cluster: { name: %q, listen: %q, advertise: %q, routes: [%s] }\n",
 			own.name, loopback(own.routes[p.index]), loopback(own.relays[p.index]), quoted("nats-route", own.relays))
+	} else if own.machines != nil {
+		var routes []string
+		for i, m := range own.machines {
+			routes = append(routes, strconv.Quote("nats-route://"+m.address(own.routes[i])))
+		}
+		text += fmt.Sprintf("cluster: { name: %q, listen: %q, routes: [%s] }\n",
+			own.name, p.machine().address(own.routes[p.index]), strings.Join(routes, ", "))
 	} else if own.routes != nil {
 		text += fmt.Sprintf("cluster: { name: %q, listen: %q, routes: [%s] }\n", own.name, loopback(own.routes[p.index]), quoted("nats-route", own.routes))
 	}

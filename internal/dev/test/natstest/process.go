@@ -91,7 +91,7 @@ func (p *Process) Frozen() bool { return p.frozen }
 
 // launch starts the process and follows its log.
 func (p *Process) launch() error {
-	cmd := exec.Command(p.program, "-c", p.config)
+	cmd := p.place.machine().server(p.program, p.config)
 	if p.place.Monitor != 0 {
 		cmd.Args = append(cmd.Args, "-m", strconv.Itoa(p.place.Monitor)) // on the host of the client listener
 	}

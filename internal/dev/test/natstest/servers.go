@@ -44,6 +44,9 @@ func StartServers(t testing.TB, plan Plan) *Servers {
 	if plan.Relayed {
 		s.relays = startRelays(t, &s.places[0].clusters[0])
 	}
+	if ownNetwork != nil && plan.Processes {
+		s.places[0].clusters[0].machines = ownNetwork.plugIn(plan.Size)
+	}
 	var configs []string // all are made first, because a server that waits long for its peers loses its first election
 	for i, at := range s.places {
 		s.stores = append(s.stores, t.TempDir())
