@@ -99,6 +99,37 @@ func TestIssuerHangs(t *testing.T) {
 	failsWith(t, v.Ready(), "deadline exceeded")
 }
 
+// A key is unknown only if the issuer has just said so. Its holder would otherwise give up a token that is valid.
+func TestSlowIssuerAfterRotation(t *testing.T) {
+	for _, tt := range []struct {
+		name             string
+		keys             http.HandlerFunc
+		maxWait, timeout time.Duration
+		want             string
+	}{
+		{"it has the key", serves("new"), time.Hour, time.Hour, admitted},
+		{"it lacks the key", serves("old"), time.Hour, time.Hour, identity.UnknownKey},
+		{"it outlasts the shared wait", hangs, 200 * time.Millisecond, time.Hour, identity.KeysUnavailable},
+		{"it outlasts the login", hangs, time.Hour, time.Millisecond, identity.KeysUnavailable},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			p := newProvider(t, serves("old"))
+			options := patient
+			options.MaxWait = tt.maxWait
+			v := start(t, options, issuerAt(p.URL))
+			eventually(t, "the first keys", func() bool { return v.Ready() == nil })
+			p.answer(tt.keys)
+			ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
+			defer cancel()
+			id, err := v.Verify(ctx, identity.Presented{Token: p.token("new")}, now)
+			equal(t, "the new key", reason(t, id, err), tt.want)
+			if tt.want != admitted {
+				equal(t, "the old key", outcome(t, v, p.token("old")), admitted)
+			}
+		})
+	}
+}
+
 func TestReload(t *testing.T) {
 	p, moved := newProvider(t, serves("a")), newProvider(t, serves("b"))
 	issuer := issuerAt(p.URL)
