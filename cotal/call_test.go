@@ -212,6 +212,10 @@ func (r *callRig) targets(t *testing.T) {
 		"targets": []any{map[string]any{"child": map[string]any{}}, map[string]any{"ledger": map[string]any{"tOwner": bob.Owner}}}}}}
 	runDice(t, r.Connect(r.Endpoint(def)), r.handle, func(s *cotal.Service) {
 		s.Authorize(ep.Child, func(_ context.Context, req *cotal.Request) error {
+			failure, ok := failingChecks[req.Target.Actor]
+			if ok {
+				return fmt.Errorf("the ledger: %w", failure.err)
+			}
 			return map[bool]error{false: errors.New("no child")}[req.Target.Actor == "bob"]
 		})
 	})
@@ -219,7 +223,20 @@ func (r *callRig) targets(t *testing.T) {
 	nudge(family, "ok", cotal.Target(ep.Child, bob))
 	nudge(family, "permission-denied not-executed", cotal.Target(ep.Child, r.alice.Self().Target()))
 	nudge(family, "permission-denied not-executed", cotal.Target(ep.Ledger, bob))
+	for actor, failure := range failingChecks {
+		nudge(family, failure.want, cotal.Target(ep.Child, r.Agent(bob.Owner+"."+actor, nil).Self().Target()))
+	}
 	r.wantRuns(t, "checks", 1)
+}
+
+// failingChecks says how the check of a target fails, by its actor. Only a check that has found out may deny.
+var failingChecks = map[string]struct {
+	err  error
+	want string
+}{
+	"unreached": {ep.Refuse(ep.Unavailable, "no leader"), "unavailable not-executed"},
+	"late":      {context.DeadlineExceeded, "unavailable not-executed"},
+	"unlisted":  {ep.Refuse(ep.NotFound, "no such entry"), "permission-denied not-executed"},
 }
 
 // handleTargets calls in the mode handle, whose grant pins the whole target. The instance checks only that the target is current.
