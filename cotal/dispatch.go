@@ -61,7 +61,7 @@ func (s *Service) answer(ctx context.Context, in *rail.Request) (any, error) {
 		Key: a.Caller.Tokens() + "." + in.ID, service: s}
 	if check := s.checks[a.Mode]; check != nil {
 		err := check(ctx, r)
-		if transient(err) || err != nil && ctx.Err() != nil {
+		if transient(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 			return nil, ep.Refuse(ep.Unavailable, "cannot tell whether %s may act on that target: %v", a.Caller.ID, err)
 		} else if err != nil {
 			return nil, ep.Refuse(ep.PermissionDenied, "%s may not act on that target: %v", a.Caller.ID, err)

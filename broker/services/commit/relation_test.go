@@ -67,6 +67,7 @@ func TestAsRecorded(t *testing.T) {
 	equal(t, nil, state("local.unknown"))
 
 	stop() // a check that cannot read must refuse, whatever it has read before
-	equal(t, denied, verdictOf(w.try("ping", cotal.Target(ep.Child, child.Target()))))
-	equal(t, denied, verdictOf(asWarden.try("ping", cotal.Target(ep.Ledger, child.Target()))))
+	const unverified = "unavailable not-executed"
+	equal(t, unverified, verdictOf(w.try("ping", cotal.Target(ep.Child, child.Target()))))
+	equal(t, unverified, verdictOf(asWarden.try("ping", cotal.Target(ep.Ledger, child.Target()))))
 }

@@ -18,7 +18,7 @@ type Trial struct {
 	mu      sync.Mutex
 	running chan struct{} // closed when the trial ends; nil if none runs
 	ended   time.Time
-	failed  bool
+	failure error
 }
 
 // Passes calls try, unless it has just done so, and reports the result. While try is slow, a result of the last seconds stands in.
@@ -29,15 +29,20 @@ func (t *Trial) Passes(try func(context.Context) error) bool {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return !t.failed && time.Since(t.ended) < trialLimit
+	return t.failure == nil && time.Since(t.ended) < trialLimit
 }
 
 // Passed is [Trial.Passes] for a metric, which must not wait. It reports whether the last trial has passed, or none has ended yet.
 func (t *Trial) Passed(try func(context.Context) error) bool {
 	t.start(try)
+	return t.Failure() == nil
+}
+
+// Failure returns the error of the last trial that has ended.
+func (t *Trial) Failure() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return !t.failed
+	return t.failure
 }
 
 // start returns a channel that is closed once the result is fresh.
@@ -61,7 +66,7 @@ func (t *Trial) start(try func(context.Context) error) <-chan struct{} {
 		defer t.mu.Unlock()
 		t.running = nil
 		t.ended = time.Now()
-		t.failed = err != nil
+		t.failure = err
 		close(done)
 	}()
 	return done

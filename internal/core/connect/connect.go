@@ -140,7 +140,7 @@ func Cause(err error) error {
 func Unreachable(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	lost := ok && (op.Op == "dial" || op.Timeout() || errors.Is(err, syscall.ECONNRESET))
-	return lost || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
+	return lost || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
 }
 
 // Await calls dial until it finds a server, or ctx ends. It logs once that it waits.

@@ -137,12 +137,12 @@ func (s *Stores) isFirst(account string) bool {
 // Compare adds to the plan how the servers differ from the policy. The accounts in fresh are not asked, and count as empty.
 func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 	s.Close()
+	if s.made == nil {
+		s.made = ReadMade(s.state, s.Site, s.req.Notes)
+	}
 	if s.req.Interim { // the refused plan has assessed its removals
 		s.steps = &provision.Plan{}
 		return nil
-	}
-	if s.made == nil {
-		s.made = ReadMade(s.state, s.Site, s.req.Notes)
 	}
 	if s.req.Checking { // the doctor compares them itself
 		provision.SetBeliefs(space, nil)

@@ -2,6 +2,7 @@ package evictord
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
+	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/internal/base/daemon"
 	"github.com/cotalctl/cotalctl/internal/nats/lasting"
 )
@@ -46,7 +48,15 @@ func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz. The process is healthy while it runs: it exits if it needs a restart.
 func (p *Process) Endpoints() http.Handler {
-	return daemon.Probes(p.metrics.registry, func() bool { return true }, p.works, lasting.Silent)
+	return daemon.Probes(p.metrics.registry, func() bool { return true }, p.works, p.causes)
+}
+
+// causes tells a probe why the evictor is not ready. Anybody may read that, so it leaves out the errors that may have an address.
+func (p *Process) causes() []string {
+	if errors.Is(p.trial.Failure(), evict.ErrIncomplete) && p.Ready() {
+		return append(lasting.Silent(), "it is connected, but cannot confirm an eviction, because not every server answers")
+	}
+	return lasting.Silent()
 }
 
 func (p *Process) observe(o evictor.Outcome) {

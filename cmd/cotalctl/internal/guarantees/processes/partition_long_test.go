@@ -3,7 +3,6 @@
 package processes
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
@@ -38,9 +37,6 @@ func minoritySide(network *natstest.Network) []check {
 // majoritySide takes away the server that has the connections of the processes and all leaders, and then lets it return.
 func majoritySide(network *natstest.Network) []check {
 	cut := func(c *cluster, processes []*process) {
-		for _, p := range processes { // an eviction needs every server, so the evictor is ready only after the healing
-			p.jobs = slices.DeleteFunc(p.jobs, func(j *job) bool { return j.name == "probes of the evictor" })
-		}
 		loseServer(func(*natstest.Process) { network.Split(0) })(c, processes)
 	}
 	heal := func(c *cluster, processes []*process) {

@@ -88,7 +88,11 @@ func (c *cotalSpace) startPlane() {
 	c.Await(`"msg":"ready"`, evictor.Output)
 	c.launch(p, "plane serve --exchange "+c.exchange, `^http://`)
 	probe := func(ctx context.Context, _ string) error {
-		return askHTTP(ctx, http.MethodGet, "http://"+probes+"/readyz", http.Header{}, "")
+		err := askHTTP(ctx, http.MethodGet, "http://"+probes+"/readyz", http.Header{}, "")
+		if err != nil && strings.Contains(err.Error(), "it is connected, but") { // an eviction needs every server
+			return nil
+		}
+		return err
 	}
 	p.jobs = append(c.jobsOfPlane(), &job{name: "probes of the evictor", do: probe})
 }
