@@ -25,7 +25,7 @@ func TestClusterHealthyThenDegraded(t *testing.T) {
 		if diff := cmp.Diff([]string{}, brief(r)); diff != "" || r.ExitCode() != 0 || !r.Complete || r.ExpectedServers != 3 {
 			t.Errorf("%s: exit %d, complete %v, expected %d: %s", name, r.ExitCode(), r.Complete, r.ExpectedServers, diff)
 		}
-		if got, want := len(r.Checks), 1+15*3+1; got != want {
+		if got, want := len(r.Checks), 1+15*3+2; got != want {
 			t.Errorf("%s: got %d results, want %d", name, got, want)
 		}
 	}
