@@ -10,6 +10,7 @@ const (
 	trialPause = time.Second             // between two trials, however often anybody asks
 	trialLimit = 5 * time.Second         // after which a trial has failed
 	trialWait  = 1500 * time.Millisecond // of a probe for a trial
+	trialAge   = 15 * time.Second        // up to which a result stands in; Kubernetes probes every 10 s
 )
 
 // Trial finds out whether a process can work by doing a harmless piece of its work. A connection alone does not show that: its server may
@@ -17,11 +18,12 @@ const (
 type Trial struct {
 	mu      sync.Mutex
 	running chan struct{} // closed when the trial ends; nil if none runs
+	began   time.Time
 	ended   time.Time
 	failure error
 }
 
-// Passes calls try, unless it has just done so, and reports the result. While try is slow, a result of the last seconds stands in.
+// Passes calls try, unless it has just done so, and reports the result. While try is slow, a recent result stands in.
 func (t *Trial) Passes(try func(context.Context) error) bool {
 	select {
 	case <-t.start(try):
@@ -29,7 +31,8 @@ func (t *Trial) Passes(try func(context.Context) error) bool {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.failure == nil && time.Since(t.ended) < trialLimit
+	overdue := t.running != nil && time.Since(t.began) > trialLimit
+	return t.failure == nil && time.Since(t.ended) < trialAge && !overdue
 }
 
 // Passed is [Trial.Passes] for a metric, which must not wait. It reports whether the last trial has passed, or none has ended yet.
@@ -58,6 +61,7 @@ func (t *Trial) start(try func(context.Context) error) <-chan struct{} {
 		return done
 	}
 	t.running = done
+	t.began = time.Now()
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), trialLimit)
 		defer cancel()

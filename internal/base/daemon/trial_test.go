@@ -43,10 +43,10 @@ func TestTrial(t *testing.T) {
 			{try: passes, want: result{false, trialWait, 1}},
 			{after: trialLimit, try: passes, want: result{true, 0, 2}},
 		},
-		"a recent pass stands in, until it is old": {
+		"a recent pass stands in, until the next trial has failed": {
 			{try: passes, want: result{true, 0, 1}},
-			{after: trialPause, try: hangs, want: result{true, trialWait, 2}},
-			{after: trialLimit - trialPause - 2*trialWait, try: passes, want: result{false, trialWait, 2}},
+			{after: 10 * time.Second, try: hangs, want: result{true, trialWait, 2}},
+			{after: trialLimit - trialWait - time.Second, try: passes, want: result{false, time.Second, 2}},
 		},
 		"an old pass does not stand in": {
 			{try: passes, want: result{true, 0, 1}},

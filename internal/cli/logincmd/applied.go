@@ -31,13 +31,17 @@ func recordsOf(a *app.App, f flags.LoginsFlags, keys *calloutkeys.Keys) (at targ
 		}
 	}
 	for _, home := range homes {
-		at = target.State{Home: home, Policy: keys.Space}
-		record, err := issuer.Recorded(at)
-		if err != nil || record.Signer == calloutkeys.Public(keys.Callout.Seed) { // one that cannot be read may be theirs
-			return at, true
+		state := target.State{Home: home, Policy: keys.Space}
+		record, err := issuer.Recorded(state)
+		if record.Signer == calloutkeys.Public(keys.Callout.Seed) {
+			return state, true
+		}
+		if applied, _ := state.AppliedText(); err != nil && applied != nil && !found { // a record that cannot be read may be theirs
+			at = state
+			found = true
 		}
 	}
-	return at, false
+	return at, found
 }
 
 // asApplied returns a loader that grants no more than was applied, if the records of that are here. An edit that only takes away counts at

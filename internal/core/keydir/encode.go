@@ -92,12 +92,12 @@ func later(now time.Time, last int64) time.Time {
 	return time.Unix(last+1, 0)
 }
 
-// Backdate makes a directory date each new JWT of a space's account only one second after the last, or ends that. It is for a run that
+// Backdate makes a directory date each new JWT of an account only one second after the last, or ends that. It is for a run that
 // reaches a minority of the servers. When they meet the others again, all keep the JWT with the latest date. That is then the majority's,
 // if it has changed the account at all, so its revocations stay.
 func Backdate(d *Dir, on bool) { d.backdates.Store(on) }
 
-// accountDate returns the date of the JWT of a space's account that follows one with the date last.
+// accountDate returns the date of the JWT of an account that follows one with the date last.
 func (d *Dir) accountDate(now time.Time, last int64) time.Time {
 	if d.backdates.Load() {
 		now = time.Time{}

@@ -13,7 +13,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
-	"github.com/cotalctl/cotalctl/internal/nats/census"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
@@ -39,8 +38,8 @@ type Space struct {
 	Returns func(account, name, created string, actual resources.Config) bool
 	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
 	Standstill time.Duration
-	capacities []Capacity                                    // of all servers with JetStream; nil if they are not known
-	beliefs    func(context.Context) (census.Beliefs, error) // may be nil; see [SetBeliefs]
+	capacities []Capacity // of all servers with JetStream; nil if they are not known
+	comparison comparison // see [SetComparison]
 	// Earlier are the accounts in which a contract that is being replaced has stores. A plan lists all streams there.
 	Earlier []string
 	// Observe connects to an account with a login that may send just some JetStream requests. A contract's own profiles cannot see what

@@ -140,7 +140,7 @@ func (d *Dialer) AskDoctor(r FitRequest, accountKeys map[string]string) (*Fitnes
 	f.servers = report.Servers
 	d.fitIDs = serverIDs(report.Servers)
 	if health != nil && health.Accounts != nil && len(f.servers) > 1 { // no server's own health shows that its replica differs
-		beliefs, err := census.Compare(d.Env.Context, nc, accountKeys)
+		beliefs, err := census.Comparison{Conn: nc, Accounts: accountKeys}.Compare(d.Env.Context, census.AgreeTime)
 		if err != nil {
 			return nil, err
 		}

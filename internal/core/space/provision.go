@@ -38,7 +38,7 @@ func Provision(s *Space) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	made := target.ReadMade(target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}, SiteOf(s), s.Env.Notes)
+	made := MadeIn(s)
 	effects := assessor{space: s, versions: versions, made: made, assessed: assessed}
 	if err := effects.assessStores(plan); err != nil {
 		return nil, err

@@ -1,13 +1,13 @@
 package space
 
 import (
-	"context"
 	"errors"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
@@ -26,10 +26,15 @@ func SiteOf(s *Space) target.Site {
 	return site
 }
 
+// MadeIn reads the record of a space's stores.
+func MadeIn(s *Space) *target.Made {
+	return target.ReadMade(target.State{Home: record.Home(s.Request.Dir), Policy: s.Name}, SiteOf(s), s.Env.Notes)
+}
+
 // CompareBeliefs makes the plans of sp compare what the servers believe, if the doctor has checked them.
 func CompareBeliefs(s *Space, sp *provision.Space) {
 	if len(s.Servers.Examined()) > 1 {
-		provision.SetBeliefs(sp, func(ctx context.Context) (census.Beliefs, error) { return beliefsOf(ctx, s, s.Topology.Accounts) })
+		provision.SetComparison(sp, func() (census.Comparison, error) { return comparisonOf(s, s.Topology.Accounts) })
 	}
 }
 
@@ -38,22 +43,24 @@ func CheckAgreement(s *Space) error {
 	if len(s.Servers.Examined()) < 2 {
 		return nil
 	}
-	beliefs, err := beliefsOf(s.Env.Context, s, nil)
+	servers, err := comparisonOf(s, nil)
+	if err != nil {
+		return err
+	}
+	beliefs, err := servers.Compare(s.Env.Context, census.AgreeTime)
 	if err != nil || beliefs.Disagreement == "" {
 		return err
 	}
 	return exit.Refused(errors.New(provision.Disagreeing(beliefs.Disagreement)), "")
 }
 
-func beliefsOf(ctx context.Context, s *Space, accounts []string) (census.Beliefs, error) {
+func comparisonOf(s *Space, accounts []string) (census.Comparison, error) {
 	keys := map[string]string{}
 	for _, name := range accounts {
 		if a, err := s.Account(name); err == nil { // a new account has no streams
 			keys[name] = a.Public
 		}
 	}
-	if err := s.Servers.connectDoctor(); err != nil {
-		return census.Beliefs{}, err
-	}
-	return census.Compare(ctx, s.Servers.Primary.Doctor, keys)
+	err := s.Servers.connectDoctor()
+	return census.Comparison{Conn: s.Servers.Primary.Doctor, Servers: s.Servers.Examined(), Accounts: keys}, err
 }

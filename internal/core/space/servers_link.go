@@ -210,8 +210,8 @@ func (v *Servers) CheckAllReached() error {
 	for _, note := range coverage.Notes {
 		v.Say("note: " + note)
 	}
-	if warning := coverage.Warning(); warning != "" {
-		v.Say("warning: " + warning)
+	if coverage.Warning != "" {
+		v.Say("warning: " + coverage.Warning)
 	}
 	if len(coverage.Gaps) > 0 && !v.Req.PlanOnly { // the next run must report a missing leaf node even if it has left by then
 		_ = v.remember("") // records no new URL; the error is dropped because this run fails anyway
@@ -243,12 +243,12 @@ func (s *Space) MissedServers() error {
 		"run it again when they are back; if they are gone for good, run "+v.Req.forgetCommand(missed[0]))
 }
 
-// CheckMajority fails if a run that takes access away has reached no majority of the known servers. Call it after [Servers.CheckAllReached].
+// CheckMajority fails if a run whose change must last has reached no majority of the known servers. Call it after [Servers.CheckAllReached].
 func CheckMajority(s *Space) error {
 	if s.Request.PlanOnly {
 		return nil
 	}
-	return s.Servers.Set.Roll().Call().AfterRevocation()
+	return s.Servers.Set.Roll().Call().AfterChange()
 }
 
 // OthersBehind checks the directory's other brokers, which the doctor's snapshot does not cover. It returns a line for each account that was not

@@ -30,14 +30,29 @@ func (i *importer) apply() error {
 		saveFlags := func() error { return i.saveProgress(i.progress.Stage) } // this run may have added EndCredentials
 		steps = []func() error{saveFlags, i.refill}
 	}
-	if err := target.InTurn(steps...); err != nil || i.want.StayBlocked {
+	if err := target.InTurn(steps...); err != nil {
 		return err
+	}
+	i.recordStores()
+	if i.want.StayBlocked {
+		return nil
 	}
 	err := target.InTurn(i.revokeOrNoteUnrecorded, i.repeatRevocations, func() error { return Unblock(i.space) })
 	if err != nil {
 		fmt.Fprintln(i.space.Env.Notes, "cotalctl: note: the streams are restored, but clients may be unable to connect until you run this again")
 	}
 	return err
+}
+
+// recordStores lets a later plan tell that a restored stream has vanished.
+func (i *importer) recordStores() {
+	var stores []string
+	for account, streams := range i.Streams {
+		for _, s := range streams {
+			stores = append(stores, account+"/"+s.Name)
+		}
+	}
+	space.MadeIn(i.space).Replace(i.space.Servers.Primary.Pusher.ConnectedClusterName(), stores)
 }
 
 // partOf returns the name of the backup's part that holds a stream.

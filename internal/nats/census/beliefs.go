@@ -1,8 +1,10 @@
 package census
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/nats/sysapi"
+	"github.com/cotalctl/cotalctl/internal/nats/whoami"
 )
 
 // AgreeTime is how long servers may differ after an election, a change of the peers or a write.
@@ -85,26 +88,45 @@ type Beliefs struct {
 	Diverged     map[[2]string]string   // see [Divergence]; by the same keys
 }
 
-// Compare asks the servers behind a connection of the system account about the meta group, and about the streams of some accounts. accounts
-// has their keys by the names that the result uses. It asks again while the servers differ, for up to [AgreeTime].
-func Compare(ctx context.Context, nc *nats.Conn, accounts map[string]string) (b Beliefs, err error) {
+// Comparison says what to ask the servers behind a connection of the system account.
+type Comparison struct {
+	Conn     *nats.Conn
+	Servers  []string          // the names of those that must answer
+	Accounts map[string]string // the keys of those whose streams are compared, by the names that the result uses
+}
+
+// Compare asks the servers about the meta group and the streams. It asks again for up to wait, while they differ or one is silent.
+func (c Comparison) Compare(ctx context.Context, wait time.Duration) (Beliefs, error) {
 	const pause = 500 * time.Millisecond
-	for until := time.Now().Add(AgreeTime); ; {
-		c, err := Take(ctx, nc, pause, time.Now)
-		if err != nil {
-			return b, err
-		}
-		b = Beliefs{Disagreement: c.Disagreement(), Holders: map[[2]string][]string{}, Diverged: map[[2]string]string{}}
-		for _, name := range sorted.Keys(accounts) {
-			b.addStreams(ctx, c, nc, name, accounts[name])
-		}
-		if b.Disagreement == "" && len(b.Diverged) == 0 || time.Now().After(until) {
-			return b, nil
-		}
-		if err := retry.Sleep(ctx, pause); err != nil {
-			return b, err
+	for until := time.Now().Add(wait); ; {
+		b, err := c.once(ctx)
+		agree := err == nil && b.Disagreement == "" && len(b.Diverged) == 0
+		if agree || time.Now().After(until) || retry.Sleep(ctx, pause) != nil {
+			return b, cmp.Or(ctx.Err(), err)
 		}
 	}
+}
+
+func (c Comparison) once(ctx context.Context) (b Beliefs, err error) {
+	const failed = "cannot compare what the servers know of JetStream: %w"
+	taken, err := Take(ctx, c.Conn, c.Conn.Opts.Timeout, time.Now)
+	if err != nil {
+		return b, fmt.Errorf(failed, err)
+	}
+	answered := sorted.Values(Names(taken.Servers))
+	for _, name := range c.Servers {
+		if !slices.Contains(answered, name) {
+			return b, fmt.Errorf(failed, fmt.Errorf("server %s did not answer", name))
+		}
+	}
+	b = Beliefs{Disagreement: taken.Disagreement(), Holders: map[[2]string][]string{}, Diverged: map[[2]string]string{}}
+	for _, name := range sorted.Keys(c.Accounts) {
+		err := b.addStreams(ctx, taken, c.Conn, name, c.Accounts[name])
+		if err != nil && !errors.Is(err, whoami.ErrRefused) { // a login of the user's own may lack that
+			return b, fmt.Errorf(failed, err)
+		}
+	}
+	return b, nil
 }
 
 // streamDetail is a stream in an answer to JSZ.
@@ -128,11 +150,17 @@ type streamDetail struct {
 	}
 }
 
-// addStreams adds what the servers in the connected one's domain have of an account. It adds nothing if the login may not ask for that.
-func (b Beliefs) addStreams(ctx context.Context, c *Census, nc *nats.Conn, account, key string) {
+// addStreams adds what the servers in the connected one's domain have of an account.
+func (b Beliefs) addStreams(ctx context.Context, c *Census, nc *nats.Conn, account, key string) error {
 	near := slice.Filter(c.Servers, func(s *Server) bool { return s.JetStream && !c.Far(s) })
+	if len(near) == 0 {
+		return nil
+	}
 	audience := Audience{Conn: nc, Servers: Names(near), Wait: nc.Opts.Timeout, Census: c}
-	answers, _ := audience.Ask(ctx, sysapi.Ping+jsz, map[string]any{"account": key, "streams": true, "config": true})
+	answers, err := audience.Ask(ctx, sysapi.Ping+jsz, map[string]any{"account": key, "streams": true, "config": true})
+	if err := cmp.Or(err, audience.Silent(answers)); err != nil {
+		return err
+	}
 	copies := map[string][]Copy{}
 	current := map[[2]string]bool{} // by stream and server
 	var earliest time.Time
@@ -143,7 +171,7 @@ func (b Beliefs) addStreams(ctx context.Context, c *Census, nc *nats.Conn, accou
 				Streams []streamDetail `json:"stream_detail"`
 			} `json:"account_details"`
 		}
-		if json.Unmarshal(answers[s.ID].Data, &data) != nil || len(data.Accounts) != 1 {
+		if json.Unmarshal(answers[s.ID].Data, &data) != nil || len(data.Accounts) != 1 { // it has no store of the account
 			continue
 		}
 		if earliest.IsZero() || data.Now.Before(earliest) {
@@ -173,4 +201,5 @@ func (b Beliefs) addStreams(ctx context.Context, c *Census, nc *nats.Conn, accou
 			b.Diverged[at] = how
 		}
 	}
+	return nil
 }

@@ -27,9 +27,9 @@ func TestDisagreement(t *testing.T) {
 		"sound regions": {regions(ledBy("a", 4), ledBy("a", 4)), ""},
 		"two leaders": {regions(ledBy("a", 4), ledBy("w", 4)),
 			"on a, b JetStream has 4 servers, led by a; on w, x JetStream has 4 servers, led by w"},
-		"room for two majorities": {regions(ledBy("a", 3), ledBy("a", 3)), "on a, b, w, x JetStream has 3 servers, led by a, but 4 answer"},
-		"two domains":             {regions(ledBy("a", 2), func(s *Server) { s.Group = &Group{Domain: "west", Size: 2, Leader: "w"} }), ""},
-		"leaf cluster":            {joined(mesh("c", "a b d", ledBy("a", 3)), mesh("edge", "e f", ledBy("e", 2))), ""},
+		"one waits to be a peer": {regions(ledBy("a", 3), ledBy("a", 3)), ""},
+		"two domains":            {regions(ledBy("a", 2), func(s *Server) { s.Group = &Group{Domain: "west", Size: 2, Leader: "w"} }), ""},
+		"leaf cluster":           {joined(mesh("c", "a b d", ledBy("a", 3)), mesh("edge", "e f", ledBy("e", 2))), ""},
 		"leaf cluster with two leaders": {joined(mesh("c", "a b d", ledBy("a", 3)), mesh("edge", "e f", ledBy("e", 2), only("f", ledBy("f", 2)))),
 			"on e JetStream has 2 servers, led by e; on f JetStream has 2 servers, led by f"},
 	} {

@@ -25,16 +25,15 @@ func (r Roll) Minority() string {
 	clusters := sorted.Set(slice.Map(near, func(s *Server) string { return s.Cluster }), home.Regions())
 	clusters = slices.DeleteFunc(clusters, func(name string) bool { return name == "" || slices.Contains(r.Gone, name) })
 	answered, known := r.countIn(clusters)
-	// JetStream still counts the servers of a region that is gone for good.
-	regionGone := slices.ContainsFunc(home.Regions(), func(name string) bool { return slices.Contains(r.Gone, name) })
-	for _, s := range near {
-		if s.Group == nil || regionGone || s.Group.Size <= 1 {
-			continue
-		}
+	for _, s := range slice.Filter(near, func(s *Server) bool { return s.Group != nil && s.Group.Size > 1 }) {
 		peers := slice.Filter(r.members(), func(o *Server) bool { return o.Group != nil && o.Group.Size > 1 && o.Group.Domain == s.Group.Domain })
-		if len(peers) < layout.Majority(s.Group.Size) {
+		size := s.Group.Size
+		if len(r.Gone) > 0 { // JetStream still counts the servers of a region that is gone for good
+			size = min(size, len(s.RouteURLs))
+		}
+		if len(peers) < layout.Majority(size) {
 			answered = len(peers)
-			known = s.Group.Size
+			known = size
 		}
 	}
 	if known == 0 || answered >= layout.Majority(known) {
@@ -60,18 +59,13 @@ func (r Roll) countIn(clusters []string) (answered, known int) {
 	return answered, known
 }
 
-// Warning returns what can become of a change that no majority has taken, or "".
-func (c Coverage) Warning() string {
-	if c.Minority == "" {
-		return ""
-	}
-	return c.Minority + "; if the others still run, a change on one side can undo a revocation on the other when they meet again"
-}
+// undoes is what can become of a change on a minority of servers that exchange their accounts.
+const undoes = "if the others still run, a change on one side can undo a revocation on the other when they meet again"
 
-// AfterRevocation is [Coverage.Err] for a run that has taken access away. A minority is then not enough, whatever the user has stated.
-func (c Coverage) AfterRevocation() error {
+// AfterChange is [Coverage.Err] for a run whose change must last. A minority is then not enough, whatever the user has stated.
+func (c Coverage) AfterChange() error {
 	if err := c.Err(); err != nil || c.Minority == "" {
 		return err
 	}
-	return exit.Refused(errors.New("the revocation may not last, because "+c.Minority), "run it again when most of the servers answer")
+	return exit.Refused(errors.New("the change is not safe, because "+c.Minority), "run it again when most of the servers answer")
 }

@@ -6,6 +6,7 @@ func TestMinority(t *testing.T) {
 	three := Memory{Members: map[string][]string{"c": {"a", "b", "d"}}}
 	westAway := withGateway("west", "")
 	west := []Seen{{Name: "w", Cluster: "west"}, {Name: "x", Cluster: "west"}, {Name: "y", Cluster: "west"}}
+	threeRoutes := func(s *Server) { s.RouteURLs = []string{"a:6222", "b:6222", "d:6222"} }
 	for name, c := range map[string]struct {
 		roll Roll
 		want string
@@ -30,10 +31,13 @@ func TestMinority(t *testing.T) {
 			"only 2 of the 5 known servers answered"},
 		"forgotten region": {roll: Roll{Brokers: oneBroker(mesh("c", "a b", westAway, withPeers(5, "a b w x y"))),
 			Memory: Memory{Gone: []string{"west"}}}},
+		"forgotten region, and no gateway left": {roll: Roll{Brokers: oneBroker(mesh("c", "a b d", threeRoutes, withPeers(6, "a b d w x y"))),
+			Memory: Memory{Gone: []string{"west"}}}},
+		"minority beside a forgotten region": {Roll{Brokers: oneBroker(mesh("c", "a", threeRoutes, westAway, withPeers(6, "a b d w x y"))),
+			Memory: Memory{Gone: []string{"west"}}}, "only 1 of the 3 known servers answered"},
 	} {
 		wantEqual(t, name, c.want, c.roll.Minority())
 		coverage := Coverage{Minority: c.roll.Minority()}
-		wantEqual(t, name+": warns", c.want != "", coverage.Warning() != "")
-		wantEqual(t, name+": a revocation fails", c.want != "", coverage.AfterRevocation() != nil)
+		wantEqual(t, name+": a revocation fails", c.want != "", coverage.AfterChange() != nil)
 	}
 }

@@ -26,6 +26,7 @@ type Roll struct {
 	Forgets func(name string) string // the command that forgets a name
 	Exempts func(leaf string) string // the command that declares own logins
 	Lag     string                   // what a server of the cluster does when it returns
+	Split   string                   // what can happen if only a minority gets a change; "" for servers that exchange their accounts
 }
 
 // Stated is what the user has said about the servers.
@@ -63,6 +64,7 @@ type Coverage struct {
 	Notes []string // about those that are no reason to fail
 
 	Minority string // see [Roll.Minority]
+	Warning  string // what can happen because of that, or ""
 }
 
 // Err returns a refusal that names every gap, or nil.
@@ -102,6 +104,9 @@ func (r Roll) Call() (c Coverage) {
 	}
 	r.callLeaves(&c)
 	c.Minority = r.Minority()
+	if c.Minority != "" {
+		c.Warning = c.Minority + "; " + cmp.Or(r.Split, undoes)
+	}
 	return c
 }
 

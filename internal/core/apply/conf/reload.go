@@ -149,7 +149,7 @@ func (r *rollout) checkServers() error {
 			r.plan.Servers = append(r.plan.Servers, s.String())
 		}
 	}
-	missed := r.Report(r.coverage(), r.plan)
+	missed := r.Report(r.coverage(), r.plan.Revokes())
 	var what, hint string
 	switch lacking := r.lacking(); {
 	case r.unproven:

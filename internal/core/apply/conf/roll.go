@@ -92,6 +92,7 @@ func (r *rollout) withRemembered(found []server) []server {
 func (r *rollout) roll() census.Roll {
 	roll := r.Roll(r.rec.Servers)
 	roll.Lag = lag
+	roll.Split = "if the others still run, they admit removed users"
 	roll.Running = map[string]bool{}
 	found := slice.Filter(r.servers, func(s server) bool { return s.id != "" })
 	groups := slice.Group(found, func(s server) string { return cmp.Or(s.cluster, s.id) })

@@ -121,7 +121,7 @@ func (r *rollout) proveInForce(what, command string) error {
 	case r.servers == nil && r.Req.Servers > 0:
 		return exit.Refused(fmt.Errorf("only 0 of %s answered", textfmt.Count(r.Req.Servers, "server")), again+" with --server")
 	}
-	err := r.Req.Report(r.servers.Roll().Call(), plan)
+	err := r.Req.Report(r.servers.Roll().Call(), plan.Pending())
 	plan.Counted = err == nil && r.servers != nil
 	return err
 }

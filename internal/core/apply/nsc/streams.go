@@ -76,7 +76,9 @@ func (r *rollout) compareStores(unasked []string) error {
 		keys[role] = r.accountFor(role).stored.Subject
 	}
 	if link.Doctor != nil && len(link.Servers) > 1 {
-		provision.SetBeliefs(space, func(ctx context.Context) (census.Beliefs, error) { return census.Compare(ctx, link.Doctor, keys) })
+		provision.SetComparison(space, func() (census.Comparison, error) {
+			return census.Comparison{Conn: link.Doctor, Servers: sorted.Values(link.Servers), Accounts: keys}, nil
+		})
 	}
 	err := r.stores.Compare(space, unasked)
 	if err == nil || r.Old == nil || r.Req.Context.Err() != nil {

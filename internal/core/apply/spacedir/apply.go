@@ -369,7 +369,7 @@ func (r *Rollout) Conclude() error {
 	if err := s.MissedServers(); err != nil {
 		return err
 	}
-	if err := space.CheckMajority(s); err != nil && r.plan.Revokes() {
+	if err := space.CheckMajority(s); err != nil && r.plan.Applied {
 		return err
 	}
 	r.plan.Counted = len(s.Servers.Examined()) > 0 // the list of servers is complete only if the doctor ran

@@ -117,10 +117,9 @@ func serversOf(cluster string) string {
 	return "cluster " + cluster
 }
 
-// Record stores what a plan has found and, if it was applied, made. It keeps the old record while a store is left to create. A failure is
-// only a warning, because the stores are as they should be.
+// Record stores what a plan has found and, if it was applied, made. It keeps the old record while a store is left to create.
 func (m *Made) Record(plan *provision.Plan, applied bool) {
-	next := Made{Schema: madeSchema, Own: m.site.Own, Cluster: plan.Cluster}
+	var stores []string
 	for _, a := range plan.Actions {
 		if a.Store == nil || a.Store.Ownership != jsplan.Owned && a.Store.Ownership != jsplan.Adopted {
 			continue
@@ -128,12 +127,17 @@ func (m *Made) Record(plan *provision.Plan, applied bool) {
 		if a.Store.Actual == nil && !applied {
 			return
 		}
-		next.Stores = append(next.Stores, a.Account+"/"+a.Name)
+		stores = append(stores, a.Account+"/"+a.Name)
 	}
-	if m.keep || next.Stores == nil && m.Stores == nil {
+	m.Replace(plan.Cluster, stores)
+}
+
+// Replace writes the record. A failure is only a warning, because the stores are as they should be.
+func (m *Made) Replace(cluster string, stores []string) {
+	if m.keep || stores == nil && m.Stores == nil {
 		return
 	}
-	next.Stores = append([]string{}, sorted.Set(next.Stores)...)
+	next := Made{Schema: madeSchema, Own: m.site.Own, Cluster: cluster, Stores: append([]string{}, sorted.Set(stores)...)}
 	data, _ := json.MarshalIndent(next, "", " ") // it has only strings and booleans
 	data = append(data, '\n')
 	if old, _ := m.state.Read(MadeFile); bytes.Equal(old, data) {

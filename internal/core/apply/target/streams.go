@@ -145,8 +145,9 @@ func (s *Stores) Compare(space *provision.Space, fresh []string) (err error) {
 		return nil
 	}
 	if s.req.Checking { // the doctor compares them itself
-		provision.SetBeliefs(space, nil)
+		provision.SetComparison(space, nil)
 	}
+	provision.TuneComparison(space, s.Plan.Urgent(), len(s.req.Delete) > 0 || s.req.DeleteConsumers)
 	if space.Servers >= clusterReplicas {
 		space.Replicas = max(space.Replicas, clusterReplicas)
 	}

@@ -143,16 +143,16 @@ func (r Request) Roll(m census.Memory) census.Roll {
 		Exempts: func(leaf string) string { return "apply with --own-logins " + show.Arg(leaf) }}
 }
 
-// Report prints the notes of a coverage, and returns its error for a plan.
-func (r Request) Report(c census.Coverage, plan *apply.Plan) error {
+// Report prints the notes of a coverage, and returns its error. With mustLast, a minority of the servers is an error too.
+func (r Request) Report(c census.Coverage, mustLast bool) error {
 	for _, note := range c.Notes {
 		fmt.Fprintf(r.Notes, "cotalctl: note: %s\n", textfmt.Printable(note))
 	}
-	if warning := c.Warning(); warning != "" {
-		fmt.Fprintf(r.Notes, "cotalctl: warning: %s\n", warning)
+	if c.Warning != "" {
+		fmt.Fprintf(r.Notes, "cotalctl: warning: %s\n", c.Warning)
 	}
-	if plan.Revokes() && !r.PlanOnly {
-		return c.AfterRevocation()
+	if mustLast && !r.PlanOnly {
+		return c.AfterChange()
 	}
 	return c.Err()
 }

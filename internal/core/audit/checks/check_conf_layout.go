@@ -25,7 +25,8 @@ var layoutChecks = []*Check{{
 	Fix: "list every server of the cluster in routes, this one too, and every server of each other cluster in gateways; " +
 		"cotalctl doctor shows whether servers that already run agree",
 	Limits: "Host names are not resolved. Files belong to one cluster if they have its name, one operator, and an address in common. A cluster " +
-		"whose files are not given is taken to be at least as large as the one that lists it. A server that no file lists is not counted.",
+		"whose files are not given is taken to be at least as large as the one that lists it. A server that no file lists is not counted. " +
+		"Older servers, such as 2.14.0, count a gateway's host name once for each address that it resolves to at their first start.",
 }}
 
 // A member is a server with routes or gateways.
@@ -109,17 +110,15 @@ func joinAddress(host, port string) string {
 	return strings.ToLower(host) + " " + port
 }
 
-// mayBe reports whether an address that is dialled can be a server's own. A name may stand for any host.
-func mayBe(own, dialled string) bool {
-	host, port, _ := strings.Cut(own, " ")
-	otherHost, otherPort, known := strings.Cut(dialled, " ")
-	alike := host != "" && isIP(host) == isIP(otherHost)
-	return !known || port == otherPort && (!alike || host == otherHost)
-}
-
-func isIP(host string) bool {
-	_, err := netip.ParseAddr(host)
-	return err == nil
+// beside reports whether an address that is dialled is certainly not a server's own. That shows only within one network, because a name or
+// a translated address may stand for any host.
+func beside(own, dialled string) bool {
+	host, _, _ := strings.Cut(own, " ")
+	otherHost, _, _ := strings.Cut(dialled, " ")
+	ip, _ := netip.ParseAddr(host)
+	other, _ := netip.ParseAddr(otherHost)
+	network, _ := ip.Prefix(ip.BitLen() / 2)
+	return own != dialled && network.Contains(other)
 }
 
 // joined reports whether the first server dials the second, or both dial the same one.
@@ -160,8 +159,9 @@ func clusterSize(members []*member, listed int) int {
 			names = append(names, name.Text())
 		}
 	}
+	dialled := sorted.Set(addresses)
 	for _, m := range members {
-		if !slices.ContainsFunc(addresses, func(address string) bool { return mayBe(m.route, address) }) {
+		if !slices.ContainsFunc(dialled, func(address string) bool { return !beside(m.route, address) }) {
 			addresses = append(addresses, m.route)
 		}
 	}

@@ -80,7 +80,22 @@ func (h *Host) Endpoints() http.Handler {
 func (h *Host) works() bool {
 	wanted := slice.Filter(h.Status().Spaces, func(s SpaceStatus) bool { return s.wanted })
 	works := func(s SpaceStatus) bool { return s.running != nil && s.running.Plane.Works() }
-	return h.ready.Load() && (len(wanted) == 0 || slices.ContainsFunc(wanted, works))
+	switch {
+	case !h.ready.Load():
+		return false
+	case len(wanted) == 0 || works(wanted[0]):
+		return true
+	}
+	results := make(chan bool, len(wanted))
+	for _, s := range wanted[1:] { // all at once, because each may take its time
+		go func() { results <- works(s) }()
+	}
+	for range wanted[1:] {
+		if <-results {
+			return true
+		}
+	}
+	return false
 }
 
 // collector exports the metrics of each running space with the label space.

@@ -182,7 +182,8 @@ func (w *world) rest() {
 
 func (w *world) wantNoDivergence() {
 	w.Helper()
-	beliefs := natstest.Must(census.Compare(rig.Bounded(w), w.system, map[string]string{"APP": w.account}))(w)
+	servers := census.Comparison{Conn: w.system, Accounts: map[string]string{"APP": w.account}}
+	beliefs := natstest.Must(servers.Compare(rig.Bounded(w), census.AgreeTime))(w)
 	if len(beliefs.Holders) != len(kinds) {
 		w.Fatalf("got the copies %v, want those of %d streams", beliefs.Holders, len(kinds))
 	}
