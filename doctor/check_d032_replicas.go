@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // Limits for a healthy replica. A busy replica always lags by a few operations, and a restarted one catches up. A stuck one falls further
@@ -38,14 +39,18 @@ func judgeReplicas(j *judging) []Result {
 		for _, s := range streams {
 			state, server := h.replicas(s)
 			how, differing := j.divergence(s)
+			orphan := slices.IndexFunc(s.copies, func(c replica) bool { return c.Orphan })
 			switch {
+			case orphan >= 0:
+				f.rows = append(f.rows, Result{Object: h.streamObject(s.name), Status: Fail, Server: at(s.copies[orphan].server),
+					Got: "the cluster does not know this copy, so the server deletes it about 30 s after it has joined", Hint: census.SaveOrphans})
+			case how != "":
+				f.rows = append(f.rows, Result{Object: h.streamObject(s.name), Status: Fail, Server: at(server), Got: "its replicas differ: " + how,
+					Hint: "one copy lacks messages, or has others: copy the servers' stores now, and find out which is right. If it is the " +
+						"leader's, stop " + differing + ", move this stream's folder out of its store, and start it; cotalctl explain D032 has the other case"})
 			case len(state.faults) > 0:
 				f.rows = append(f.rows, Result{Object: h.streamObject(s.name), Status: Fail, Server: at(server), Got: strings.Join(state.faults, "; "),
 					Hint: j.hintReplicas(h, s, state)})
-			case how != "":
-				f.rows = append(f.rows, Result{Object: h.streamObject(s.name), Status: Fail, Server: at(server), Got: "its replicas differ: " + how,
-					Hint: "readers get other messages after a change of the leader; find out which copy is right, and back the stores up. If it is the " +
-						"leader's, stop " + differing + ", move this stream's folder out of its store, and start it"})
 			case state.away.why != "":
 				away = append(away, s.name)
 				f.unseen = cmp.Or(f.unseen, state.away)

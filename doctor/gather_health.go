@@ -154,7 +154,7 @@ func (g *gathering) askTroubled(key string) {
 	h := g.snap.Health
 	examined := slices.ContainsFunc(g.o.Accounts, func(a Account) bool { return a.Key == key })
 	if !h.Survey && !examined && key != "" && len(h.Stores) < maxTroubled && g.once("stores of "+key) {
-		ask(g, &h.Stores, "JSZ", requestBody(map[string]any{"account": key, "streams": true, "config": true}), nil)
+		ask(g, &h.Stores, "JSZ", requestBody(map[string]any{"account": key, "streams": true, "config": true, "raft": true}), nil)
 	}
 }
 
@@ -162,7 +162,7 @@ func (g *gathering) askTroubled(key string) {
 // a few accounts, so that none is lost if others are removed meanwhile.
 func (g *gathering) askStores(offset int) {
 	const overlap = 8
-	request := requestBody(map[string]any{"accounts": true, "streams": true, "consumer": true, "config": true, "offset": offset,
+	request := requestBody(map[string]any{"accounts": true, "streams": true, "consumer": true, "config": true, "raft": true, "offset": offset,
 		"limit": accountsPerPage})
 	h := g.snap.Health
 	page := len(h.Stores)

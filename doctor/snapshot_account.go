@@ -38,7 +38,7 @@ func newAccountView(a Account) AccountView {
 		Consumers: newRound[Consumerz]("JSZ")}
 	v.Accountz.Request = fmt.Sprintf(`{"account":%q}`, a.Key)
 	// Ask for this account only. With the option "accounts", a server that does not know the account would report all other accounts.
-	v.Streams.Request = fmt.Sprintf(`{"account":%q,"streams":true,"config":true}`, a.Key)
+	v.Streams.Request = fmt.Sprintf(`{"account":%q,"streams":true,"config":true,"raft":true}`, a.Key)
 	v.page(0)
 	// Consumers are requested even if the account is inspected. A user with full access to the account can forge an answer to the
 	// inspector and hide a consumer or stream, but cannot answer for a server. All servers are asked, because a consumer with fewer

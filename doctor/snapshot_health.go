@@ -231,7 +231,7 @@ func (z *Storez) decode(s Server, data []byte) string {
 	}
 	z.Accounts = []AccountStores{}
 	for _, a := range d.Accounts {
-		out := AccountStores{Name: cmp.Or(a.Name, a.ID), Key: a.ID, Usage: Usage{Store: a.Store, Memory: a.Memory}, Streams: a.streams(),
+		out := AccountStores{Name: cmp.Or(a.Name, a.ID), Key: a.ID, Usage: Usage{Store: a.Store, Memory: a.Memory}, Streams: a.streams(d.led()),
 			Consumers: a.consumers()}
 		// JSZ calls an account's limits "reserved". Its -1 arrives as the largest unsigned number, and an account with tiers has 0.
 		out.Usage.Limits.Store = cmp.Or(int64(a.MostStore), -1)

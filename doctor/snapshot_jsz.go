@@ -29,6 +29,7 @@ type Stream struct {
 	Messages uint64   `json:"messages,omitempty"`
 	Bytes    uint64   `json:"bytes,omitempty"`
 	Origins  []Origin `json:"origins,omitempty"` // its mirror or sources, which only the leader reports on
+	Orphan   bool     `json:"orphan,omitempty"`  // the server is in a cluster that has not given it this stream
 
 	// The first and the last message of a stream with replicas, and their times.
 	First  uint64    `json:"first_seq,omitempty"`
@@ -110,7 +111,13 @@ type jszData struct {
 	ID       string        `json:"server_id"`
 	Disabled bool          `json:"disabled"`
 	Accounts []accountData `json:"account_details"`
+	Meta     struct {
+		Leader string `json:"leader"`
+	} `json:"meta_cluster"`
 }
+
+// led reports whether the server is in a cluster, and knows its leader.
+func (d *jszData) led() bool { return d.Meta.Leader != "" }
 
 type accountData struct {
 	ID         string       `json:"id"`
@@ -122,10 +129,13 @@ type accountData struct {
 	Streams    []streamData `json:"stream_detail"`
 }
 
-func (a *accountData) streams() []Stream {
+// streams returns the copies of a server. If it is clustered, each should have a Raft group, even with one replica.
+func (a *accountData) streams(clustered bool) []Stream {
 	out := []Stream{}
 	for _, st := range a.Streams {
-		out = append(out, st.read())
+		one := st.read()
+		one.Orphan = clustered && st.RaftGroup == ""
+		out = append(out, one)
 	}
 	slices.SortFunc(out, func(a, b Stream) int { return cmp.Compare(a.Name, b.Name) })
 	return out
@@ -147,6 +157,7 @@ type streamData struct {
 	Name      string           `json:"name"`
 	Config    resources.Config `json:"config"`
 	Cluster   *groupData       `json:"cluster"`
+	RaftGroup string           `json:"stream_raft_group"`
 	Consumers []consumerData   `json:"consumer_detail"`
 	Mirror    *originData      `json:"mirror"`
 	Sources   []*originData    `json:"sources"`
@@ -228,7 +239,7 @@ func (z *Jsz) decode(s Server, data []byte) string {
 	}
 	*z = Jsz{Disabled: d.Disabled, Streams: []Stream{}}
 	for _, a := range d.Accounts {
-		z.Account, z.Store, z.Memory, z.Streams = a.ID, a.Store, a.Memory, a.streams()
+		z.Account, z.Store, z.Memory, z.Streams = a.ID, a.Store, a.Memory, a.streams(d.led())
 	}
 	return ""
 }

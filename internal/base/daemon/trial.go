@@ -48,6 +48,16 @@ func (t *Trial) Failure() error {
 	return t.failure
 }
 
+// Causes adds a failed trial to the causes of a probe. Anybody may read those, so it leaves out the error.
+func (t *Trial) Causes(others func() []string) func() []string {
+	return func() []string {
+		if t.Failure() == nil {
+			return others()
+		}
+		return append(others(), "a trial of its work has failed, as when its server is cut off from the others; cotalctl doctor shows why")
+	}
+}
+
 // start returns a channel that is closed once the result is fresh.
 func (t *Trial) start(try func(context.Context) error) <-chan struct{} {
 	t.mu.Lock()

@@ -197,30 +197,30 @@ func (c *brokerConfigCmd) run(a *app.App) error {
 	return nil
 }
 
-func (c *brokerConfigCmd) text(a *app.App, d *keydir.Dir, opts keydir.ServerOptions) (_ []byte, err error) {
+func (c *brokerConfigCmd) text(a *app.App, d *keydir.Dir, opts keydir.ServerOptions) ([]byte, error) {
 	if c.Output != "helm" {
 		if opts.Detached && c.Store == "" {
 			return nil, exit.Usage(errors.New("a server cannot keep its data in a shared state"), "name its folder with --store DIR, or use -o helm")
 		}
-		opts.Cluster, err = c.member(a, opts)
+		cluster, err := c.member(a, opts)
 		if err != nil {
 			return nil, err
 		}
-		onOtherMachine := opts.Cluster != nil && !onLoopback(opts.Cluster.Route)
+		onOtherMachine := cluster != nil && !onLoopback(cluster.Route)
 		opts.Detached = opts.Detached || onOtherMachine
-		return d.ServerConfig(opts)
+		return d.ServerConfig(keydir.InCluster(opts, cluster))
 	}
 	if err := a.RefuseFlags("cannot be used with -o helm", "the chart has values of its own for that",
 		"listen", "name", "store", "websocket", "mqtt", "leafnodes", "broker-cert",
 		"route-address", "routes", "peer-ca", "peer-cert", "peer-key"); err != nil {
 		return nil, err
 	}
-	opts.Cluster, err = c.release(a)
+	cluster, err := c.release(a)
 	if err != nil {
 		return nil, err
 	}
 	c.Listen = "0.0.0.0:4222" // as the chart does
-	values, err := d.HelmValues(opts)
+	values, err := d.HelmValues(keydir.InCluster(opts, cluster))
 	if err != nil {
 		return nil, err
 	}

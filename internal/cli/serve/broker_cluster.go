@@ -186,10 +186,14 @@ func checkAddresses(flag string, addresses ...string) error {
 	return nil
 }
 
+// peerAddresses returns those of all routes and gateways. That of the server's own gateway may be "".
+func peerAddresses(c *keydir.Cluster) []string {
+	return slices.Concat(c.Routes, slices.Concat(sorted.Values(c.Gateways)...), []string{c.Gateway})
+}
+
 // distinctAddresses refuses an address that stands for two listeners.
 func distinctAddresses(c *keydir.Cluster, o keydir.ServerOptions) error {
-	all := slices.Concat(c.Routes, slices.Concat(sorted.Values(c.Gateways)...))
-	all = append(all, c.Gateway, net.JoinHostPort(o.Host, strconv.Itoa(o.Port)))
+	all := append(peerAddresses(c), net.JoinHostPort(o.Host, strconv.Itoa(o.Port)))
 	slices.Sort(all)
 	for i, address := range all[1:] {
 		if address == all[i] {
@@ -226,7 +230,8 @@ func (f clusterFlags) checkLayout(c *keydir.Cluster, own int) error {
 
 // checkLogins refuses routes and gateways that admit others than servers.
 func (f clusterFlags) checkLogins(a *app.App, c *keydir.Cluster, o keydir.ServerOptions) error {
-	local := onLoopback(c.Route) && (c.Gateway == "" || onLoopback(c.Gateway)) && !net.ParseIP(o.Host).IsUnspecified()
+	remote := func(address string) bool { return address != "" && !onLoopback(address) }
+	local := !slices.ContainsFunc(peerAddresses(c), remote) && !net.ParseIP(o.Host).IsUnspecified()
 	switch {
 	case (f.PeerCert == "") != (f.PeerKey == ""):
 		return exit.Usage(errors.New("--peer-cert and --peer-key go together"), "")

@@ -51,8 +51,8 @@ type ServerOptions struct {
 	Cert, Key, ClientCA string
 	// Detached is for a server that cannot read the directory: the configuration then contains the operator's JWT, not its path.
 	Detached bool
-	// Cluster is nil for a single server.
-	Cluster *Cluster
+
+	cluster *Cluster // see [InCluster]
 }
 
 func (o ServerOptions) withDefaults(operator string) ServerOptions {
@@ -131,8 +131,8 @@ func (d *Dir) HelmValues(options ServerOptions) (map[string]any, error) {
 	// The chart only reloads a changed configuration, but a server reads these two JWTs only at start. The annotation makes the pods restart.
 	trust := values{"cotalctl/trust": fmt.Sprintf("sha256:%.8x", sha256.Sum256([]byte(o.operator+o.system)))}
 	config := values{"jetstream": jetStream, "resolver": resolver, "merge": merge}
-	if o.Cluster != nil {
-		o.Cluster.addValues(config)
+	if o.cluster != nil {
+		o.cluster.addValues(config)
 	}
 	return values{"config": config, "podTemplate": values{"merge": values{"metadata": values{"annotations": trust}}}}, err
 }
@@ -153,8 +153,8 @@ func (d *Dir) ServerConfig(options ServerOptions) ([]byte, error) {
 	fmt.Fprintf(&b, "server_name: %s\n", quote(o.ServerName))
 	fmt.Fprintf(&b, "listen: %s\n", quote(net.JoinHostPort(o.Host, strconv.Itoa(o.Port))))
 	o.writeListeners(&b)
-	if o.Cluster != nil {
-		o.Cluster.write(&b, o.Host)
+	if o.cluster != nil {
+		o.cluster.write(&b, o.Host)
 	}
 	fmt.Fprintf(&b, "max_control_line: %d\nmax_payload: %d\n", o.MaxControlLine, o.MaxPayload)
 	if o.MaxPayload > maxPayloadForDefaultPending {

@@ -31,6 +31,13 @@ type Cluster struct {
 	Secret string
 }
 
+// InCluster returns the options of a member of a cluster, or with nil of a single server. As a member of ServerOptions, Cluster would be
+// public API.
+func InCluster(o ServerOptions, c *Cluster) ServerOptions {
+	o.cluster = c
+	return o
+}
+
 // write writes the cluster and gateway blocks. host is that of the client listener: if it stands for all interfaces, they listen there too.
 func (c *Cluster) write(b *strings.Builder, host string) {
 	var login *url.Userinfo

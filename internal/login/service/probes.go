@@ -11,7 +11,7 @@ import (
 
 // Endpoints serves /metrics, /healthz and /readyz.
 func (s *Service) Endpoints() http.Handler {
-	return daemon.Probes(daemon.WithRuntime(s.metrics.registry), s.healthy, s.Works, lasting.Silent)
+	return daemon.Probes(daemon.WithRuntime(s.metrics.registry), s.healthy, s.Works, s.trial.Causes(lasting.Silent))
 }
 
 // Works reports whether the service takes logins now, and can admit some.

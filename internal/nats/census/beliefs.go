@@ -46,6 +46,9 @@ func (c *Census) Disagreement() string {
 	return ""
 }
 
+// SaveOrphans says what to do about streams that a server has, and that its cluster does not know.
+const SaveOrphans = "to keep the messages, stop that server now, and copy its store: see cotalctl explain cluster#from-one-server-to-three"
+
 // Copy is what one server has of a stream.
 type Copy struct {
 	Server         string
@@ -56,7 +59,7 @@ type Copy struct {
 	Oldest, Newest time.Time // of those two messages; Newest is zero in a mirror, which keeps the times of its origin
 }
 
-// Divergence says how copies of a stream differ although the leader takes them for equal, or returns "". The second result is the server
+// Divergence says how copies of a stream differ in a way that catching up does not explain, or returns "". The second result is the server
 // that differs from the leader. Replicas trail a busy leader, so their ends count only once the stream has been idle for [AgreeTime].
 func Divergence(copies []Copy, now time.Time) (how, server string) {
 	at := slices.IndexFunc(copies, func(c Copy) bool { return c.Leads })
@@ -64,7 +67,7 @@ func Divergence(copies []Copy, now time.Time) (how, server string) {
 		return "", ""
 	}
 	leader := copies[at]
-	for _, c := range slice.Filter(copies, func(c Copy) bool { return c.Follows }) {
+	for _, c := range slice.Filter(copies, func(c Copy) bool { return !c.Leads }) {
 		ahead := leader
 		if c.Last > leader.Last {
 			ahead = c
@@ -72,7 +75,7 @@ func Divergence(copies []Copy, now time.Time) (how, server string) {
 		idle := ahead.Newest.Unix() > 0 && now.Sub(ahead.Newest) > AgreeTime
 		dated := min(c.Messages, leader.Messages) > 0 && min(c.Oldest.Unix(), leader.Oldest.Unix()) > 0
 		switch {
-		case c.Last != leader.Last && idle:
+		case idle && (c.Last > leader.Last || c.Last < leader.Last && c.Follows):
 			return fmt.Sprintf("its last message is number %d on %s, and %d on the leader %s", c.Last, c.Server, leader.Last, leader.Server), c.Server
 		case c.First == leader.First && dated && !c.Oldest.Equal(leader.Oldest):
 			return fmt.Sprintf("its message %d on %s is not that of the leader %s", c.First, c.Server, leader.Server), c.Server

@@ -46,12 +46,14 @@ func TestDivergence(t *testing.T) {
 		edits []edit
 		want  string
 	}{
-		"equal":               {nil, ""},
-		"behind":              {[]edit{trails}, behind},
-		"ahead":               {[]edit{func(_, f *Copy) { f.Last = 10 }}, "its last message is number 10 on b, and 9 on the leader a"},
-		"behind a busy one":   {[]edit{trails, func(l, _ *Copy) { l.Newest = now.Add(-AgreeTime) }}, ""},
-		"behind an idle one":  {[]edit{trails, func(l, _ *Copy) { l.Newest = now.Add(-AgreeTime - 1) }}, behind},
-		"ahead and busy":      {[]edit{func(l, _ *Copy) { l.Last = 8 }, func(_, f *Copy) { f.Newest = now }}, ""},
+		"equal":              {nil, ""},
+		"behind":             {[]edit{trails}, behind},
+		"ahead":              {[]edit{func(_, f *Copy) { f.Last = 10 }}, "its last message is number 10 on b, and 9 on the leader a"},
+		"behind a busy one":  {[]edit{trails, func(l, _ *Copy) { l.Newest = now.Add(-AgreeTime) }}, ""},
+		"behind an idle one": {[]edit{trails, func(l, _ *Copy) { l.Newest = now.Add(-AgreeTime - 1) }}, behind},
+		"ahead and busy":     {[]edit{func(l, _ *Copy) { l.Last = 8 }, func(_, f *Copy) { f.Newest = now }}, ""},
+		"ahead of a new leader": {[]edit{func(l, f *Copy) { *l = Copy{Server: "a", Leads: true} }, func(_, f *Copy) { f.Follows = false }},
+			"its last message is number 9 on b, and 0 on the leader a"},
 		"known to lag":        {[]edit{trails, func(_, f *Copy) { f.Follows = false }}, ""},
 		"no leader":           {[]edit{trails, func(l, _ *Copy) { l.Leads = false }}, ""},
 		"mirror":              {[]edit{trails, func(l, _ *Copy) { l.Newest = time.Time{} }}, ""},

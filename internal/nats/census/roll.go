@@ -89,6 +89,10 @@ func (r Roll) Call() (c Coverage) {
 	if len(r.Brokers) == 0 {
 		return c
 	}
+	c.Minority = r.Minority()
+	if c.Minority != "" {
+		c.Warning = c.Minority + "; " + cmp.Or(r.Split, undoes)
+	}
 	for i, broker := range r.distinct() {
 		r.callBroker(&c, broker, i == 0)
 	}
@@ -103,10 +107,6 @@ func (r Roll) Call() (c Coverage) {
 			"run it again when it answers; if it no longer uses these keys, leave it out of --server, and run "+r.Forgets(at))
 	}
 	r.callLeaves(&c)
-	c.Minority = r.Minority()
-	if c.Minority != "" {
-		c.Warning = c.Minority + "; " + cmp.Or(r.Split, undoes)
-	}
 	return c
 }
 
@@ -144,16 +144,21 @@ func (r Roll) accepted() bool {
 	return r.Stated.Skip || exact && !r.Stated.Recalled
 }
 
-const (
-	incomplete = "not every server would get the change: "
-	orState    = "; or state how many there are now with --servers N"
-)
+const incomplete = "not every server would get the change: "
+
+// orState offers to accept the servers that have answered, unless they are too few for that to help.
+func (c *Coverage) orState() string {
+	if c.Minority != "" {
+		return ""
+	}
+	return "; or state how many there are now with --servers N"
+}
 
 func (r Roll) callBroker(c *Coverage, broker *Census, isNamed bool) {
 	kind, hint := Away, "start the missing servers and run it again, or remove one that is gone for good from the routes and from JetStream's peers"
 	if isNamed {
 		kind = Silent
-		hint += orState
+		hint += c.orState()
 		broker.Expect(r.Stated.Servers, r.Stated.Clusters)
 	} else {
 		broker.Expect(0, nil)
@@ -179,7 +184,7 @@ func (r Roll) callBroker(c *Coverage, broker *Census, isNamed bool) {
 		case len(absent) > 0:
 			c.add(kind, incomplete+got+"; missing: "+textfmt.Some(slice.Map(absent, Absentee.String), mostNamed), hint+"; "+r.Lag)
 		case len(all) == 0 && stated == 0 && !cluster.Proven() && r.missingMembers()[cluster.Name] == nil:
-			c.add(kind, incomplete+got+" answered, but "+cluster.doubt(), "start the missing servers, or list them in --server"+orState+"; "+r.Lag)
+			c.add(kind, incomplete+got+" answered, but "+cluster.doubt(), "start the missing servers, or list them in --server"+c.orState()+"; "+r.Lag)
 		}
 	}
 }
@@ -227,9 +232,9 @@ func (r Roll) callNumber(c *Coverage) {
 	case want == 0 || got == want || r.accepted() || len(c.Gaps) > 0:
 	case got < want:
 		c.add(Silent, fmt.Sprintf("%sonly %d of %s answered", incomplete, got, textfmt.Count(want, "server")),
-			"run it again when all servers are back"+orState)
+			"run it again when all servers are back"+c.orState())
 	default:
-		c.add(Unasked, fmt.Sprintf("%s%d servers answered, not %d", incomplete, got, want), "find out which one does not belong to the cluster"+orState)
+		c.add(Unasked, fmt.Sprintf("%s%d servers answered, not %d", incomplete, got, want), "find out which one does not belong to the cluster"+c.orState())
 	}
 }
 

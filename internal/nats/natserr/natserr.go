@@ -97,7 +97,7 @@ func networkErrors() []explanation {
 			"connect by a name that the certificate has, or give the server one with this name"},
 		{untrusted, "the server's TLS certificate is not trusted", "pass its certificate authority with --tlsca, and use the host name of the certificate"},
 		{LeftAfterHandshake, "the server hung up after the TLS handshake, as it does if it wants a client certificate and gets none that it trusts",
-			"give a certificate of the server's authority with --tlscert and --tlskey; the server's log has the reason"},
+			"give a certificate of an authority that the server trusts for clients, with --tlscert and --tlskey; the server's log has the reason"},
 		{is(nats.ErrNoServers), NoServer.What, NoServer.Hint},
 		{is(nats.ErrNoResponders), "nothing answers this request in the account of the credential",
 			"use a credential of the right account, and check that JetStream is on"},

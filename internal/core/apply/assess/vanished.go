@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -15,6 +16,8 @@ import (
 type Loss struct {
 	// Elsewhere says which servers may still have it, as a clause. It is "" if nothing suggests that any has.
 	Elsewhere string
+	// Hint says how to keep its messages, if that is not by moving the space.
+	Hint string
 	// InDirectory means that its messages are in the store of the space directory, which these servers do not use.
 	InDirectory bool
 }
@@ -51,7 +54,7 @@ func (c Change) vanished() (items []apply.Item) {
 		case s.Loss.Elsewhere != "":
 			item.Effect = apply.Deletes
 			item.Text = "has vanished, but " + s.Loss.Elsewhere + ": creating it again loses its messages" + whose
-			hints = slice.AppendNew(hints, hintMove, hintRestore)
+			hints = slice.AppendNew(hints, cmp.Or(s.Loss.Hint, hintMove), hintRestore)
 		case s.Loss.InDirectory:
 			item.Text = "starts empty on these servers: its messages" + whose + " stay in the space directory"
 			hints = slice.AppendNew(hints, hintMove)

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 const (
@@ -97,7 +98,7 @@ func (m *Made) losses(plan *provision.Plan) map[*jsplan.Store]*assess.Loss {
 			losses[a.Store] = &assess.Loss{}
 		case len(a.Store.Strays) > 0:
 			losses[a.Store] = &assess.Loss{Elsewhere: "a copy that the cluster does not know is still on " + textfmt.Some(a.Store.Strays, 3) +
-				", which deletes it about 30 s after its start"}
+				", which deletes it about 30 s after it has joined", Hint: census.SaveOrphans}
 		case holds:
 			losses[a.Store] = &assess.Loss{InDirectory: true}
 		case inDirectory || !m.has(a):

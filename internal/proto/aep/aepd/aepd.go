@@ -204,5 +204,5 @@ func (i *Instance) healthy() bool {
 // Probes serves /metrics, /healthz and /readyz.
 func (i *Instance) Probes() http.Handler {
 	works := func() bool { return i.Ready() && i.trial.Passes(i.Log.Check) }
-	return daemon.Probes(daemon.WithRuntime(i.metrics.registry), i.healthy, works, lasting.Silent)
+	return daemon.Probes(daemon.WithRuntime(i.metrics.registry), i.healthy, works, i.trial.Causes(lasting.Silent))
 }

@@ -36,5 +36,5 @@ func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz. A standby copy reports ready too, so that a rolling update can proceed.
 func (p *Process) Endpoints() http.Handler {
-	return daemon.Probes(daemon.WithRuntime(p.metrics.registry), func() bool { return true }, p.works, p.causes)
+	return daemon.Probes(daemon.WithRuntime(p.metrics.registry), func() bool { return true }, p.works, p.trial.Causes(p.causes))
 }
