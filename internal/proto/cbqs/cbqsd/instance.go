@@ -157,10 +157,11 @@ func (i *Instance) Ready() error {
 	if t == nil {
 		return errors.New("this instance is not the writer")
 	}
-	if t.front != nil && !t.front.IsConnected() {
+	err := cmp.Or(t.store.Ready(), t.chain.Ready())
+	if err == nil && t.front != nil && !t.front.IsConnected() {
 		return errors.New("the connection for requests over NATS is down")
 	}
-	return cmp.Or(t.store.Ready(), t.chain.Ready())
+	return err
 }
 
 // Probes serves /healthz, /readyz, /statusz and /metrics, as the instance's own listener does.

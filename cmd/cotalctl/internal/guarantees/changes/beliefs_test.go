@@ -210,3 +210,19 @@ func TestReplicasThatDiffer(t *testing.T) {
 		}
 	})
 }
+
+// A single server that has got peers keeps its streams for 30 s. The doctor must fail while they can be saved.
+func TestCopyThatTheClusterDoesNotKnow(t *testing.T) {
+	withSystemLogin(t, func(s *site) {
+		s.deploy()
+		s.login("till").store("orders.old")
+		s.wantFinding(0, "D032", doctor.Pass, "with a leader")
+		all := s.planCluster()
+		all.form(s)
+		run := s.run([]string{"doctor", "--timeout", s.wait.String()}, s.path.doctor(s)).want(3)
+		_, deleted := os.Stat(s.messagesIn(all[0].folder))
+		if deleted == nil && !run.names("does not know this copy") {
+			s.Error("the doctor does not name the copy")
+		}
+	})
+}
