@@ -107,7 +107,7 @@ func (j *judging) hintMissing(names []string) string {
 		return m.varz != nil && m.varz.meta() != nil && j.peersOf(m) <= m.varz.meta().Size/2
 	}
 	if slices.ContainsFunc(j.view.members, noQuorum) {
-		return start + "; too few are left to remove one, so start a new server under the name of one that is gone for good, one at a time, and copy the " +
+		return start + "; too few are left to remove one, so start a new server under the name of one that is gone for good, and copy the " +
 			"remaining stores first; " + census.OnlyIfOff
 	}
 	return start + "; if one is gone for good, its streams with one replica are lost (" + census.OnlyIfOff + "), and this removes it: " +

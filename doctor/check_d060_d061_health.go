@@ -221,8 +221,7 @@ func judgeLeader(j *judging) []Result {
 				"remove the cluster block to run it alone, or start the other servers and check their routes and cluster name"
 		case peers <= meta.Size/2 && (meta.Leader == "" || len(known.gone) > 0):
 			return fmt.Sprintf("no leader can be elected: %d of JetStream's %d servers answered, and a quorum is %d", peers, meta.Size, meta.Size/2+1),
-				Fail, "start the missing servers: only a leader can remove one; start a new server under the name of one that is gone for good or was renamed, " +
-					"one at a time"
+				Fail, "start the missing servers: only a leader can remove one; start a new server under the name of one that is gone for good or was renamed"
 		case meta.Leader == "":
 			return "no leader", Fail, "an election takes a few seconds; if it lasts, see the logs of the servers"
 		case meta.Leader != m.Name:

@@ -69,7 +69,7 @@ func (f clusterFlags) member(a *app.App, o keydir.ServerOptions) (*keydir.Cluste
 		return nil, exit.Usage(errors.New("--gateway needs --gateway-address"), "")
 	}
 	c.Route = f.RouteAddress
-	c.Routes = sorted.Set(f.Routes)
+	c.Routes = slices.Sorted(slices.Values(f.Routes))
 	err = cmp.Or(checkAddresses("route-address", c.Route), checkAddresses("routes", c.Routes...), distinctAddresses(c, o))
 	if err != nil {
 		return nil, err
@@ -197,7 +197,7 @@ func distinctAddresses(c *keydir.Cluster, o keydir.ServerOptions) error {
 	slices.Sort(all)
 	for i, address := range all[1:] {
 		if address == all[i] {
-			return exit.Usage(fmt.Errorf("%s is given for two listeners", address), "clients, routes and gateways each need a port of their own")
+			return exit.Usage(fmt.Errorf("%s is given for two listeners", address), "list each server once; clients, routes and gateways each need a port of their own")
 		}
 	}
 	return nil

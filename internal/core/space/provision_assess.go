@@ -38,7 +38,7 @@ func (a assessor) assessStores(plan *provision.Plan) error {
 	s := a.space
 	change := a.versions
 	contractChanges := change.Edited
-	nothingChanges := !contractChanges && plan.Pending() == 0
+	nothingChanges := !contractChanges && plan.Pending() == 0 && !a.made.Misses(plan)
 	if !s.Provisioned() || nothingChanges {
 		a.refuseCrowded(plan, nil)
 		return nil

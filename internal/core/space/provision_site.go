@@ -15,6 +15,9 @@ import (
 func SiteOf(s *Space) target.Site {
 	v := &s.Servers
 	site := target.Site{Own: s.Dir == nil || !v.External() || v.own != nil && !v.clustered, Temporary: s.Request.Shared}
+	if v.Primary.Pusher != nil {
+		site.Cluster = new(v.Primary.Pusher.ConnectedClusterName())
+	}
 	if s.Dir != nil {
 		site.InDirectory = func(account, stream string) (exists, holds bool) {
 			if a, err := s.Account(account); err == nil {

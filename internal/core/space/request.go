@@ -64,7 +64,7 @@ func OfTarget(dir string, req target.Request) (*Env, Request) {
 	env := &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Notes: req.Notes, Wrote: req.Wrote}
 	return env, Request{Dir: dir, Server: req.Server, Offline: req.Offline, Creds: req.Creds, Options: req.Options, Timeout: req.Timeout,
 		PlanOnly: req.PlanOnly, stated: census.Stated{Servers: req.Servers, Recalled: req.Recalled}, forget: req.Forget,
-		ownLogins: req.OwnLogins}
+		ownLogins: req.OwnLogins, Shared: req.Shared}
 }
 
 // Under returns a request that provisions under an external operator. A nil o means the operator that the directory already has.

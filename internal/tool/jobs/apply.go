@@ -57,6 +57,7 @@ type Apply struct {
 // Run checks a policy and applies it. The plan is nil if none could be made. Afterwards a.Revokes says whether a run that stopped would
 // have revoked users, and req.Out is where the credentials are.
 func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
+	req.Shared = a.Work.State != nil
 	into := &deployment{Target: a.Target, job: a, records: target.State{Home: a.Target.Home(), Policy: req.Policy.Name}}
 	req.Replace = a.Replace
 	if err := target.CheckEnvironment(into.Home(), *req); err != nil {

@@ -25,7 +25,7 @@ type Store struct {
 	Label   string   // see [resources.Space.Label]
 	Deleted bool     // the run deletes it
 	Asked   []string // settings that a flag states, which is consent enough
-	Loss    *Loss    // nil unless it has vanished
+	Loss    *Loss    // nil unless it has lost its messages
 
 	Consumers []Consumer
 	// ConsumersKnown is false if they were not listed, or some did not answer.

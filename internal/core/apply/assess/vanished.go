@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
-// Loss is what is known of a store that an earlier run has made, and that this run creates again.
+// Loss is what is known of a store that an earlier run has made, and that has lost its messages.
 type Loss struct {
 	// Elsewhere says which servers may still have it, as a clause. It is "" if nothing suggests that any has.
 	Elsewhere string
@@ -20,6 +20,10 @@ type Loss struct {
 	Hint string
 	// InDirectory means that its messages are in the store of the space directory, which these servers do not use.
 	InDirectory bool
+	// Restarted means that it exists, but has counted from 1 again.
+	Restarted bool
+	// Unasked means that the servers no longer know its account, so they cannot say whether they have it.
+	Unasked bool
 }
 
 const (
@@ -55,6 +59,11 @@ func (c Change) vanished() (items []apply.Item) {
 			item.Effect = apply.Deletes
 			item.Text = "has vanished, but " + s.Loss.Elsewhere + ": creating it again loses its messages" + whose
 			hints = slice.AppendNew(hints, cmp.Or(s.Loss.Hint, hintMove), hintRestore)
+		case s.Loss.Restarted:
+			item.Text = "has begun again without its earlier messages" + whose + ", as after the loss of the only server that had it"
+		case s.Loss.Unasked:
+			item.Text = "has vanished with its messages" + whose + ", unless the servers have lost only its account"
+			hints = slice.AppendNew(hints, hintRestore)
 		case s.Loss.InDirectory:
 			item.Text = "starts empty on these servers: its messages" + whose + " stay in the space directory"
 			hints = slice.AppendNew(hints, hintMove)

@@ -71,6 +71,7 @@ func (r *rollout) compareStores(unasked []string) error {
 	link := r.servers.Links()[0]
 	space := &provision.Space{Contract: r.Req.Policy, Topology: r.Topology, Name: r.state.Policy, Replicas: 1, Servers: len(link.Servers),
 		Connect: r.dialAccount}
+	r.stores.Site.Cluster = new(link.Pusher.ConnectedClusterName())
 	keys := map[string]string{}
 	for _, role := range r.Topology.Accounts {
 		keys[role] = r.accountFor(role).stored.Subject

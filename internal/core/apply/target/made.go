@@ -2,10 +2,12 @@ package target
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"math/bits"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/files"
@@ -28,6 +30,8 @@ const (
 type Site struct {
 	Own       bool // the run sees the store of a space directory
 	Temporary bool // that store ends with the run
+	// Cluster is that of the servers, for a run whose plan may ask no account because they know none. It may be nil.
+	Cluster *string
 	// InDirectory reports whether the store of the space directory has a stream, and whether that holds messages. It may be nil.
 	InDirectory func(account, stream string) (exists, holds bool)
 }
@@ -39,6 +43,8 @@ type Made struct {
 	Own     bool     `json:"own,omitempty"`     // see [Site]
 	Cluster string   `json:"cluster,omitempty"` // "" on a single server
 	Stores  []string `json:"stores"`            // each as ACCOUNT/STREAM, sorted
+	// Reached has a sequence that a store on disk has had. It is rounded down to a power of two, so that the record seldom changes.
+	Reached map[string]uint64 `json:"reached,omitempty"`
 
 	state State
 	site  Site
@@ -72,7 +78,7 @@ func (m *Made) has(a provision.Action) bool {
 	return found
 }
 
-// Mark gives each of the stores of a plan that has vanished its [assess.Loss].
+// Mark gives each of the stores of a plan that has vanished, or has begun again, its [assess.Loss].
 func (m *Made) Mark(stores []*assess.Store, plan *provision.Plan) {
 	losses := m.losses(plan)
 	for _, s := range stores {
@@ -80,13 +86,24 @@ func (m *Made) Mark(stores []*assess.Store, plan *provision.Plan) {
 	}
 }
 
+// Misses reports whether [Made.Mark] would mark a store.
+func (m *Made) Misses(plan *provision.Plan) bool { return len(m.losses(plan)) > 0 }
+
 func (m *Made) losses(plan *provision.Plan) map[*jsplan.Store]*assess.Loss {
 	// The clusters of a supercluster have other names, but the same stores.
 	remains := slices.ContainsFunc(plan.Actions, func(a provision.Action) bool { return a.Store != nil && a.Store.Actual != nil && m.has(a) })
-	moved := !m.Own && m.Cluster != plan.Cluster && !remains
+	cluster := *cmp.Or(m.site.Cluster, &plan.Cluster)
+	moved := !m.Own && m.Cluster != cluster && !remains
 	losses := map[*jsplan.Store]*assess.Loss{}
 	for _, a := range plan.Actions {
-		if a.Store == nil || !a.Store.Missing {
+		if a.Store == nil {
+			continue
+		}
+		if m.Own == m.site.Own && a.Store.Actual != nil && a.Store.Last < m.Reached[a.Account+"/"+a.Name] {
+			losses[a.Store] = &assess.Loss{Restarted: true}
+		}
+		unasked := m.site.Cluster != nil && a.Action == provision.Create && !a.Store.Missing
+		if !a.Store.Missing && !unasked {
 			continue
 		}
 		var inDirectory, holds bool
@@ -103,9 +120,12 @@ func (m *Made) losses(plan *provision.Plan) map[*jsplan.Store]*assess.Loss {
 			losses[a.Store] = &assess.Loss{InDirectory: true}
 		case inDirectory || !m.has(a):
 		case moved:
-			losses[a.Store] = &assess.Loss{Elsewhere: "it was made on " + serversOf(m.Cluster) + ", and this is " + serversOf(plan.Cluster)}
+			losses[a.Store] = &assess.Loss{Elsewhere: "it was made on " + serversOf(m.Cluster) + ", and this is " + serversOf(cluster)}
+			if m.Cluster == "" {
+				losses[a.Store].Hint = "if that server has joined this cluster, it deletes its streams; " + census.SaveOrphans
+			}
 		default:
-			losses[a.Store] = &assess.Loss{}
+			losses[a.Store] = &assess.Loss{Unasked: unasked}
 		}
 	}
 	return losses
@@ -121,6 +141,7 @@ func serversOf(cluster string) string {
 // Record stores what a plan has found and, if it was applied, made. It keeps the old record while a store is left to create.
 func (m *Made) Record(plan *provision.Plan, applied bool) {
 	var stores []string
+	reached := map[string]uint64{}
 	for _, a := range plan.Actions {
 		if a.Store == nil || a.Store.Ownership != jsplan.Owned && a.Store.Ownership != jsplan.Adopted {
 			continue
@@ -129,17 +150,23 @@ func (m *Made) Record(plan *provision.Plan, applied bool) {
 			return
 		}
 		stores = append(stores, a.Account+"/"+a.Name)
+		if a.Store.Last > 0 && a.Store.Actual["storage"] != "memory" {
+			reached[a.Account+"/"+a.Name] = 1 << (bits.Len64(a.Store.Last) - 1)
+		}
 	}
-	m.Replace(plan.Cluster, stores)
+	m.write(plan.Cluster, stores, reached)
 }
 
-// Replace writes the record. A failure is only a warning, because the stores are as they should be.
-func (m *Made) Replace(cluster string, stores []string) {
+// Replace records the stores that a restore has made.
+func (m *Made) Replace(cluster string, stores []string) { m.write(cluster, stores, nil) }
+
+// write only warns of a failure, because the stores are as they should be.
+func (m *Made) write(cluster string, stores []string, reached map[string]uint64) {
 	if m.keep || stores == nil && m.Stores == nil {
 		return
 	}
-	next := Made{Schema: madeSchema, Own: m.site.Own, Cluster: cluster, Stores: append([]string{}, sorted.Set(stores)...)}
-	data, _ := json.MarshalIndent(next, "", " ") // it has only strings and booleans
+	next := Made{Schema: madeSchema, Own: m.site.Own, Cluster: cluster, Stores: append([]string{}, sorted.Set(stores)...), Reached: reached}
+	data, _ := json.MarshalIndent(next, "", " ") // it has no value that can fail
 	data = append(data, '\n')
 	if old, _ := m.state.Read(MadeFile); bytes.Equal(old, data) {
 		return

@@ -64,6 +64,7 @@ type Request struct {
 	Force     bool     // also renew users revoked by hand when Renew names their profile, and recreate lost records
 	ForceOnly []string // see [apply.Consent]
 	Interim   bool     // the run only removes who leaves by a refused one, and leaves the stores alone
+	Shared    bool     // the target is a shared state
 	PlanOnly  bool     // nothing may be written
 	Checking  bool     // plan only what the servers enforce: no renewals and no credential files
 

@@ -87,6 +87,28 @@ func wipeStore(s *site) {
 	s.start()
 }
 
+func wipeDisk(s *site) {
+	s.stop()
+	for _, folder := range []string{"jetstream", "resolver"} {
+		natstest.OK(s, os.RemoveAll(s.file("../server/"+folder)))
+	}
+	s.start()
+}
+
+// A cluster does the same by itself to a stream whose only replica it has lost.
+func begunAgain(t *guarantee.T, s *site) {
+	s.deployWithBacklog()
+	checkNoLoss(t, s.job().want(0))
+	js := s.path.stranger(s)
+	config := natstest.Must(js.StreamInfo("ORDERS"))(t).Config
+	natstest.OK(t, js.DeleteStream("ORDERS"))
+	natstest.Must(js.AddStream(&config))(t)
+	checkNamed(t, s.job().want(0), "has begun again without its earlier messages (read by packer)")
+	if s.job().want(0).names("has begun again") {
+		t.Error("the next run reports the loss again")
+	}
+}
+
 // A stream in memory was never meant to last.
 func lostFromMemory(t *guarantee.T, s *site) {
 	s.streams["ORDERS"]["storage"] = "memory"
