@@ -25,7 +25,11 @@ func startCallout(t *testing.T, timeout, account, permissions string, serves boo
 	if !serves {
 		return s
 	}
-	service := natstest.Must(natstest.Dial(s.As("auth"), connect.Quiet()))(t)
+	var service *nats.Conn
+	natstest.Until(t, "the service's login", func() bool { // a short timeout applies to that too
+		service, _ = natstest.Dial(s.As("auth"), connect.Quiet())
+		return service != nil
+	})
 	t.Cleanup(service.Close)
 	natstest.Must(service.Subscribe(calloutsetup.Requests, func(m *nats.Msg) {
 		request := must.Get(jwt.DecodeAuthorizationRequestClaims(string(m.Data)))

@@ -13,7 +13,7 @@ import (
 
 // This file follows docs/cluster.md#revoking-during-a-split for the targets of apply. Servers that take turns stand in for the two sides.
 
-const minorityWarning = "a change on one side can undo a revocation on the other"
+const minorityWarning = "known servers answered; if the others still run"
 
 // awaitLaterDate returns when a JWT with the present date is newer than a backdated successor of the server's.
 func (s *site) awaitLaterDate() {
