@@ -38,6 +38,7 @@ var mayHaveRoutes = map[string]string{
 
 	"cmd/cotalctl/internal/seeded/writers/writers_world_test.go":    "its servers run on the output of broker config, with gateways and leaf nodes",
 	"cmd/cotalctl/internal/seeded/writers/writers_drawn_servers":    "apply --conf reads the routes from its servers' files",
+	"cmd/cotalctl/internal/guarantees/changes/beliefs_test.go":      "it joins two clusters that have each elected a leader",
 	"cmd/cotalctl/internal/seeded/layouts/":                         "it draws routes and gateways, also those that form two groups",
 	"cmd/cotalctl/internal/guarantees/fitness/doctor_uses_subjects": "the permissions of its routes keep a cluster from becoming ready",
 }
