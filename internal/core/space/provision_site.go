@@ -14,7 +14,7 @@ import (
 // SiteOf says whose stores a command sees.
 func SiteOf(s *Space) target.Site {
 	v := &s.Servers
-	site := target.Site{Own: s.Dir == nil || !v.External() || v.own != nil && !v.clustered, Temporary: s.Request.Shared}
+	site := target.Site{Own: s.Dir == nil || !v.External() || usesOwnStore(v), Temporary: s.Request.Shared}
 	if v.Primary.Pusher != nil {
 		site.Cluster = new(v.Primary.Pusher.ConnectedClusterName())
 	}
@@ -27,6 +27,15 @@ func SiteOf(s *Space) target.Site {
 		}
 	}
 	return site
+}
+
+// usesOwnStore reports whether the command has reached the single server that runs on the directory, even by its URL.
+func usesOwnStore(v *Servers) bool {
+	if v.clustered || v.own != nil {
+		return !v.clustered
+	}
+	running := v.Dir.Serving(v.Env.Context)
+	return running != nil && v.connected[running.ServerID] != ""
 }
 
 // MadeIn reads the record of a space's stores.
