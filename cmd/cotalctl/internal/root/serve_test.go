@@ -136,7 +136,10 @@ func TestServeEndsItsPrograms(t *testing.T) {
 	answered := func(answer string, want ep.State) func(*mcpRoom) {
 		return func(r *mcpRoom) {
 			a := r.serveScript(`read -r l; say started; read -r l; say "$l"; echo '`+answer+`'; read -r l`, "--lines", "--grace", "10m")
-			natstest.OK(r, a.goal.Cancel(r.Context(), "graceful"))
+			err := a.goal.Cancel(r.Context(), "graceful")
+			if ep.CodeOf(err) != ep.FailedPrecondition { // a slow answer makes the client ask again, and the goal has ended by then
+				natstest.OK(r, err)
+			}
 			a.log.Await(r, `{"id":1,"cancel":true}`)
 			a.endsAs(want)
 		}
