@@ -59,7 +59,7 @@ func Provision(s *Space) (*Change, error) {
 		if err := applyProvision(s, plan, accountPlan, systemEdit); err != nil {
 			return err
 		}
-		made.Record(plan, true)
+		made.Record(plan, plan.Pending() > 0)
 		return nil
 	})
 	change.Assessed = assessed

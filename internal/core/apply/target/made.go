@@ -150,8 +150,12 @@ func (m *Made) Record(plan *provision.Plan, applied bool) {
 			return
 		}
 		stores = append(stores, a.Account+"/"+a.Name)
-		if a.Store.Last > 0 && a.Store.Actual["storage"] != "memory" {
-			reached[a.Account+"/"+a.Name] = 1 << (bits.Len64(a.Store.Last) - 1)
+		last := a.Store.Last
+		if !applied { // a run without work leaves the record as it is, unless a store has begun again
+			last = min(last, m.Reached[a.Account+"/"+a.Name])
+		}
+		if last > 0 && a.Store.Actual["storage"] != "memory" {
+			reached[a.Account+"/"+a.Name] = 1 << (bits.Len64(last) - 1)
 		}
 	}
 	m.write(plan.Cluster, stores, reached)
@@ -166,6 +170,7 @@ func (m *Made) write(cluster string, stores []string, reached map[string]uint64)
 		return
 	}
 	next := Made{Schema: madeSchema, Own: m.site.Own, Cluster: cluster, Stores: append([]string{}, sorted.Set(stores)...), Reached: reached}
+	m.Reached = reached
 	data, _ := json.MarshalIndent(next, "", " ") // it has no value that can fail
 	data = append(data, '\n')
 	if old, _ := m.state.Read(MadeFile); bytes.Equal(old, data) {

@@ -98,7 +98,8 @@ func wipeDisk(s *site) {
 // A cluster does the same by itself to a stream whose only replica it has lost.
 func begunAgain(t *guarantee.T, s *site) {
 	s.deployWithBacklog()
-	checkNoLoss(t, s.job().want(0))
+	s.streams["ORDERS"]["max_msgs"] = 100
+	checkNoLoss(t, s.change().want(0))
 	js := s.path.stranger(s)
 	config := natstest.Must(js.StreamInfo("ORDERS"))(t).Config
 	natstest.OK(t, js.DeleteStream("ORDERS"))
