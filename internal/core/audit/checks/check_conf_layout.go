@@ -121,13 +121,16 @@ func beside(own, dialled string) bool {
 	return own != dialled && network.Contains(other)
 }
 
+// isAt reports whether a route leads to the server. One that listens on all interfaces is also at loopback.
+func (m *member) isAt(address string) bool { return address == m.route || address == "127.0.0.1"+m.route }
+
 // joined reports whether the first server dials the second, or both dial the same one.
 func joined(a, b *member) bool {
 	if a.SystemKey != b.SystemKey || a.Domain != b.Domain {
 		return false
 	}
 	if a.cluster == b.cluster {
-		return slices.ContainsFunc(a.routes, func(address string) bool { return address == b.route || slices.Contains(b.routes, address) })
+		return slices.ContainsFunc(a.routes, func(address string) bool { return b.isAt(address) || slices.Contains(b.routes, address) })
 	}
 	// A port may be mapped on the way, so it is enough that they name each other.
 	return slices.Contains(a.gateways[b.cluster], b.gateway) || a.gateways[b.cluster] != nil && b.gateways[a.cluster] != nil
