@@ -122,7 +122,9 @@ func beside(own, dialled string) bool {
 }
 
 // isAt reports whether a route leads to the server. One that listens on all interfaces is also at loopback.
-func (m *member) isAt(address string) bool { return address == m.route || address == "127.0.0.1"+m.route }
+func (m *member) isAt(address string) bool {
+	return address == m.route || address == "127.0.0.1"+m.route
+}
 
 // joined reports whether the first server dials the second, or both dial the same one.
 func joined(a, b *member) bool {
