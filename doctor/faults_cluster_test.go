@@ -152,7 +152,9 @@ func (s *rig) answer(subject string, reply func() []byte) {
 	p.Pub.Allow.Add(s.nc.Opts.InboxPrefix + ".>")
 	p.Sub.Allow.Add(subject)
 	natstest.Forge(s.t, s.connect(s.system.User(s.t, p, fit)), subject, func(*nats.Msg) [][]byte { return [][]byte{reply()} })
-	s.opts.Servers, s.opts.Timeout = 4, 2*time.Second
+	s.opts.Servers = 4 // one too many, so that the doctor listens until its timeout
+	s.opts.Timeout = 2 * time.Second
+	s.forged = true
 }
 
 // connect connects to the doctor's own server, so that subscriptions are in place for the doctor's next request.

@@ -30,6 +30,7 @@ type rig struct {
 	floors  doctor.Floors
 	expect  doctor.Expect
 	altered func(*doctor.Snapshot) // edits the snapshot before judging; may be nil
+	forged  bool                   // another user answers too
 
 	servers []*natstest.Server // set for in-process servers
 	fleet   *natstest.Fleet    // set for separate processes
@@ -108,6 +109,10 @@ func (s *rig) settled() (r *doctor.Report) {
 		r = s.report()
 		for _, c := range r.Checks {
 			if c.Status == doctor.Skip && strings.HasPrefix(c.Hint, "run again") {
+				return c.ID + ": " + c.Hint
+			}
+			if s.forged && c.Status == doctor.Skip && strings.HasPrefix(c.Hint, "raise --timeout") { // a real server was late
+				s.opts.Timeout *= 2
 				return c.ID + ": " + c.Hint
 			}
 		}
