@@ -327,7 +327,8 @@ func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 		c.Superseded = cmp.Or(c.Superseded, superseded)
 		return "", nil
 	}
-	if !a.HasNews(seen) && !c.Deleted(a) { // no other program has changed or deleted the account
+	untouched := !a.HasNews(seen) && !c.Deleted(a) // no other program has changed or deleted the account
+	if untouched && !keydir.Misdated(c.Dir, a.JWT, seen) {
 		return a.JWT, nil
 	}
 	err = c.Update(c.ctx, func(r Locked) error {
@@ -351,7 +352,7 @@ func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 func (c *pushRun) mergeSystem(a *keydir.Account) (token string, err error) {
 	seen := c.seen[a.Public]
 	serversDiffer := slices.ContainsFunc(seen, func(serverJWT string) bool { return serverJWT != a.JWT })
-	if !serversDiffer && !c.PushOnly {
+	if !serversDiffer && !c.PushOnly && !keydir.Misdated(c.Dir, a.JWT, seen) {
 		return a.JWT, nil
 	}
 	c.SystemAhead = c.Dir.SystemAhead(seen)

@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"sort"
 	"strconv"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 )
@@ -87,7 +86,7 @@ func (e entries) typed() (*jwt.AccountClaims, error) {
 
 // unsigned returns a JWT without its signature. The jwt library encodes the claims, unless it would drop or alter a claim that another program
 // added, such as a claim that the library does not know.
-func (e entries) unsigned(issuer string, now time.Time) (string, error) {
+func (e entries) unsigned(issuer string, at Date) (string, error) {
 	c, err := e.typed()
 	if err != nil {
 		return "", err
@@ -103,7 +102,7 @@ func (e entries) unsigned(issuer string, now time.Time) (string, error) {
 	if !reflect.DeepEqual(known, e) { // the library has dropped or altered a claim
 		claims = rawClaims{&c.ClaimsData, e}
 	}
-	return unsigned(claims, &c.ClaimsData, issuer, now)
+	return unsigned(claims, &c.ClaimsData, issuer, at)
 }
 
 // rawClaims marshals entries together with the issuer, time and id of one signing.
@@ -128,7 +127,7 @@ func (e entries) revoke(revoked jwt.RevocationList) {
 	}
 }
 
-func (d *Dir) signEntries(e entries, at time.Time) (string, error) {
+func (d *Dir) signEntries(e entries, at Date) (string, error) {
 	text, err := e.unsigned(d.SignerKey(), at)
 	if err != nil {
 		return "", err

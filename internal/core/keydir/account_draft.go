@@ -41,7 +41,7 @@ type accountDraft struct {
 // if another copy of the directory has changed the account, unless s.Adopt is set.
 //
 // The revision rises if the directory's own claims change the JWT, if the directory takes over from another copy, or if s.Revise is set.
-// A new JWT is drafted unless the newest JWT already has the merged claims and that revision, and is not dated before old.JWT.
+// A new JWT is drafted unless the newest JWT already has the merged claims and that revision, and can keep its date.
 func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	superseded := d.CheckCurrent(old, s.Held)
 	if superseded != nil && !s.Adopt {
@@ -92,7 +92,8 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 		revision = s.nextRevision(old, out.diff)
 	}
 	baseMatches := len(out.diff) == 0 && revisionOf(base.JWT) == revision
-	if baseMatches && base.Claims.IssuedAt >= old.Claims.IssuedAt { // an older base must be signed again with a later date
+	keepsDate := base.Claims.IssuedAt >= old.Claims.IssuedAt && !Misdated(d, base.JWT, s.Held) // otherwise base must be signed again
+	if baseMatches && keepsDate {
 		next.Change = None
 		if base != old { // store the servers' JWT as it is
 			next.Adopt = true
@@ -100,7 +101,7 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 		}
 		return next, nil
 	}
-	next.text, err = out.entries.revised(revision).unsigned(d.SignerKey(), d.accountDate(s.Now, max(old.Claims.IssuedAt, base.Claims.IssuedAt)))
+	next.text, err = out.entries.revised(revision).unsigned(d.SignerKey(), d.nextDate(s.Now, old.JWT, d.Signed(old.Public, s.Held)))
 	if err != nil {
 		return nil, withOthersHint(err, next.Kept)
 	}

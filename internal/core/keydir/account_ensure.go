@@ -91,7 +91,7 @@ func (s AccountSpec) firstDraft(keys accountKeys, operator string) (*accountDraf
 	if err != nil {
 		return nil, err
 	}
-	text, err := all.unsigned(operator, s.Now)
+	text, err := all.unsigned(operator, Date{Time: s.Now})
 	if err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func (d *Dir) shrink(token string) (string, error) {
 			}
 		}
 	}
-	text, err := unsigned(c, &c.ClaimsData, d.SignerKey(), time.Unix(c.IssuedAt, 0))
+	text, err := unsigned(c, &c.ClaimsData, d.SignerKey(), Date{Time: time.Unix(c.IssuedAt, 0)})
 	if err != nil {
 		return "", err
 	}

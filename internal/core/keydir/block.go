@@ -103,15 +103,15 @@ func (d *Dir) Shut(token string, serverJWTs []string, p Passage, restoreAccount 
 		c.Limits.Imports, c.Imports = jwt.NoLimit, jwt.Imports{in}
 		p.makeRoom(&c.Limits.JetStreamLimits)
 	}
-	return d.signAccount(c, later(now, max(c.IssuedAt, lastIssued(serverJWTs...))))
+	return d.signAccount(c, After(now, max(c.IssuedAt, lastIssued(serverJWTs...))))
 }
 
-func (d *Dir) signAccount(c *jwt.AccountClaims, now time.Time) (string, error) {
+func (d *Dir) signAccount(c *jwt.AccountClaims, at Date) (string, error) {
 	c.Type, c.Version = jwt.AccountClaim, claimsVersion
 	if err := validClaims(c); err != nil {
 		return "", err
 	}
-	text, err := unsigned(c, &c.ClaimsData, d.SignerKey(), now)
+	text, err := unsigned(c, &c.ClaimsData, d.SignerKey(), at)
 	if err != nil {
 		return "", err
 	}
@@ -141,7 +141,7 @@ func (d *Dir) Visitor(a *Account, p Passage, prefix string, now, until time.Time
 	}
 	var token string
 	if err == nil {
-		token, err = d.signAccount(c, now)
+		token, err = d.signAccount(c, Date{Time: now})
 	}
 	if err != nil {
 		key.Wipe()
@@ -183,5 +183,5 @@ func (d *Dir) signAgain(token string, at time.Time) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return d.signEntries(all.revised(revisionOf(token)), at)
+	return d.signEntries(all.revised(revisionOf(token)), Date{Time: at})
 }

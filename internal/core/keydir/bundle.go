@@ -325,7 +325,7 @@ func (d *Dir) writeJoinedAccount(space, id string, stored *Account, winner, lose
 		joined.revoke(list)
 	}
 	issued := time.Unix(lastIssued(winner, loser), 0)
-	token, err := d.signEntries(joined.revised(revisionOf(winner)), issued) // the winner's revision stays
+	token, err := d.signEntries(joined.revised(revisionOf(winner)), Date{Time: issued}) // the winner's revision stays
 	if err != nil {
 		return err
 	}

@@ -26,11 +26,15 @@ var signatureSize = base64.RawURLEncoding.EncodedLen(ed25519.SignatureSize)
 // encode produces the same bytes as jwt/v2's Encode, apart from [ClaimsJSON], but takes the time as an argument. The caller sets the
 // claims' type and version. data must point to the claims' own ClaimsData.
 func encode(claims any, data *jwt.ClaimsData, key nkeys.KeyPair, now time.Time) (string, error) {
+	return encodeAt(claims, data, key, Date{Time: now})
+}
+
+func encodeAt(claims any, data *jwt.ClaimsData, key nkeys.KeyPair, at Date) (string, error) {
 	issuer, err := key.PublicKey()
 	if err != nil {
 		return "", fmt.Errorf("issuer key: %w", err)
 	}
-	text, err := unsigned(claims, data, issuer, now)
+	text, err := unsigned(claims, data, issuer, at)
 	if err != nil {
 		return "", err
 	}
@@ -38,14 +42,19 @@ func encode(claims any, data *jwt.ClaimsData, key nkeys.KeyPair, now time.Time) 
 }
 
 // unsigned sets the issuer, time and id in data, and returns the text of the JWT up to its signature.
-func unsigned(claims any, data *jwt.ClaimsData, issuer string, now time.Time) (string, error) {
-	data.Issuer, data.IssuedAt, data.ID = issuer, now.Unix(), ""
+func unsigned(claims any, data *jwt.ClaimsData, issuer string, at Date) (string, error) {
+	data.Issuer = issuer
+	data.IssuedAt = at.Unix()
+	data.ID = ""
 	withoutID, err := json.Marshal(data) // the id is the hash of the other standard claims
 	if err != nil {
 		return "", fmt.Errorf("claims: %w", err)
 	}
 	sum := sha512.Sum512_256(withoutID)
 	data.ID = base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum[:])
+	if at.provisional {
+		data.ID = provisionalID + data.ID[len(provisionalID):]
+	}
 	header, err := encodePart(jwt.Header{Type: jwt.TokenTypeJwt, Algorithm: jwt.AlgorithmNkey})
 	if err != nil {
 		return "", err
@@ -81,28 +90,6 @@ func encodePart(v any) (string, error) {
 		return "", fmt.Errorf("claims: %w", err)
 	}
 	return base64.RawURLEncoding.EncodeToString(text), nil
-}
-
-// later returns now, but at least one second after last. A resolver keeps the JWT with the later iat, and treats two JWTs from the same
-// second as equal, because jti does not cover limits or exports.
-func later(now time.Time, last int64) time.Time {
-	if now.Unix() > last {
-		return now
-	}
-	return time.Unix(last+1, 0)
-}
-
-// Backdate makes a directory date each new JWT of an account only one second after the last, or ends that. It is for a run that
-// reaches a minority of the servers. When they meet the others again, all keep the JWT with the latest date. That is then the majority's,
-// if it has changed the account at all, so its revocations stay.
-func Backdate(d *Dir, on bool) { d.backdates.Store(on) }
-
-// accountDate returns the date of the JWT of an account that follows one with the date last.
-func (d *Dir) accountDate(now time.Time, last int64) time.Time {
-	if d.backdates.Load() {
-		now = time.Time{}
-	}
-	return later(now, last)
 }
 
 // sign signs claims, and writes the JWT to the file rel.
@@ -154,9 +141,8 @@ func Payload(token string, into any) error {
 // Diff lists the values that differ in next, ignoring the issuer and the issue time.
 func (d Document) Diff(next Document) []string { return d.entries().diff(next.entries()) }
 
-// SealAccount signs the claims of an account that is kept elsewhere, as in an nsc store. The JWT is dated now, but at least one second after
-// last.
-func SealAccount(d Document, key nkeys.KeyPair, now time.Time, last int64) (string, error) {
+// SealAccount signs the claims of an account that is kept elsewhere, as in an nsc store.
+func SealAccount(d Document, key nkeys.KeyPair, at Date) (string, error) {
 	issuer, err := key.PublicKey()
 	if err != nil {
 		return "", err
@@ -164,7 +150,7 @@ func SealAccount(d Document, key nkeys.KeyPair, now time.Time, last int64) (stri
 	data := &jwt.ClaimsData{Subject: fmt.Sprint(d["sub"])}
 	d = maps.Clone(d)
 	d["iss"], d["iat"], d["jti"] = issuer, &data.IssuedAt, &data.ID // pointers, because encode sets iat and jti in data before it marshals d
-	return encode(d, data, key, later(now, last))
+	return encodeAt(d, data, key, at)
 }
 
 // Hardened returns the claims of a new account, in which users have no permissions by default.

@@ -270,7 +270,7 @@ func TestAloneNothingIsMerged(t *testing.T) {
 				t.Fatal(err)
 			}
 			want.Tags.Add(revisionOf(next.text + "."))
-			text, err := unsigned(want, &want.ClaimsData, w.dir.operator.Subject, s.Now)
+			text, err := unsigned(want, &want.ClaimsData, w.dir.operator.Subject, Date{Time: s.Now})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -279,7 +279,7 @@ func (d *Dir) resigned(rel, token string, revoked jwt.RevocationList, key nkeys.
 		return nil, fmt.Errorf("%s: %w", rel, err)
 	}
 	claims.revoke(revoked)
-	text, err := claims.revised(revisionOf(token)).unsigned(issuer, at)
+	text, err := claims.revised(revisionOf(token)).unsigned(issuer, Date{Time: at})
 	if err == nil {
 		token, err = seal(text, key)
 	}

@@ -92,7 +92,7 @@ func (d *Dir) SystemWith(serverJWTs []string) (string, error) {
 	all := append([]string{d.loaded.system}, d.Signed(c.Subject, serverJWTs)...)
 	for _, token := range all {
 		has, err := tokenEntries(token)
-		if err != nil || lastIssued(token) < lastIssued(all...) {
+		if err != nil || lastIssued(token) < lastIssued(all...) || Misdated(d, token, serverJWTs) {
 			continue
 		}
 		if revisionOf(token) == revisionOf(d.loaded.system) && len(has.diff(want)) == 0 {
@@ -127,8 +127,7 @@ func (d *Dir) MergeSystem(serverJWTs []string, more jwt.RevocationList, now time
 
 // signAfterServers signs c with a date after its own and after that of each server's JWT.
 func (d *Dir) signAfterServers(c *jwt.AccountClaims, serverJWTs []string, now time.Time) (string, error) {
-	last := max(c.IssuedAt, lastIssued(d.Signed(c.Subject, serverJWTs)...))
-	return d.signAccount(c, d.accountDate(now, last))
+	return d.signAccount(c, d.nextDate(now, d.loaded.system, d.Signed(c.Subject, serverJWTs)))
 }
 
 // ReviseSystem calls edit on the claims of [Dir.MergedSystem], and writes them like [Dir.WriteSystem]. The result supersedes all serverJWTs.
@@ -153,7 +152,7 @@ func (d *Dir) writeSystem(c *jwt.AccountClaims, serverJWTs []string, now time.Ti
 	revision := AccountSpec{Held: serverJWTs, Now: now}.nextRevision(&Account{JWT: d.loaded.system}, slices.Sorted(maps.Keys(c.SigningKeys)))
 	c.Tags = slices.DeleteFunc(slices.Clone(c.Tags), func(tag string) bool { return strings.HasPrefix(tag, revisionTag) })
 	c.Tags.Add(revision)
-	token, err := d.signAccount(c, d.accountDate(now, max(d.system.IssuedAt, c.IssuedAt, lastIssued(serverJWTs...))))
+	token, err := d.signAccount(c, d.nextDate(now, d.loaded.system, serverJWTs))
 	if err != nil {
 		return err
 	}

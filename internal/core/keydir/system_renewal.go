@@ -330,7 +330,7 @@ func (d *Dir) withSystemRevocations(token string) (string, error) {
 	if added == 0 {
 		return token, nil
 	}
-	return d.signAccount(c, time.Unix(max(c.IssuedAt, d.system.IssuedAt)+1, 0))
+	return d.signAccount(c, After(time.Time{}, max(c.IssuedAt, d.system.IssuedAt)))
 }
 
 // FollowRenewals stores the renewals and revocations that other copies have added to the servers' JWT of the system account.

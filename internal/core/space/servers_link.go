@@ -54,7 +54,7 @@ func (v *Servers) link() error {
 			return err
 		}
 		v.writer.Links = v.Set.Links()
-		keydir.Backdate(v.Dir, v.Set.Roll().Minority() != "")
+		keydir.SetAttendance(v.Dir, v.Set.Roll().Attendance())
 	case v.needsAllServers || !mayStayUncounted:
 		return err
 	default: // the servers cannot be counted, so only the resolvers' answers confirm a push
@@ -172,7 +172,7 @@ func (v *Servers) search(found func() error, waiting func(error)) error {
 	v.searched = true
 	o := brokers.Search{Until: time.Now().Add(v.Timeout), Waiting: waiting, Found: func() error {
 		v.writer.Links = v.Set.Links()
-		keydir.Backdate(v.Dir, v.Set.Roll().Minority() != "")
+		keydir.SetAttendance(v.Dir, v.Set.Roll().Attendance())
 		v.writer.DropReadings() // the cached JWTs lack those of the new servers
 		switch {
 		case found != nil:

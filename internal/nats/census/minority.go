@@ -14,32 +14,59 @@ import (
 // OnlyIfOff follows each hint that offers to go on without some servers.
 const OnlyIfOff = "go on without a server only if it is off: if it is just cut off, a change on one side can undo a revocation on the other"
 
-// Minority says how few of the known servers have answered, or returns "" if they are a majority. The others may then be running, and
-// take changes from another copy of the keys. Leaf nodes count only as peers of JetStream.
+// Attendance is the share of the known servers that have answered. Missing ones may be running, and take changes from another copy of the keys.
+type Attendance int
+
+// The shares.
+const (
+	Everybody Attendance = iota
+	Majority
+	Minority
+)
+
+// Attendance returns the share of the known servers that have answered.
+func (r Roll) Attendance() Attendance {
+	answered, known := r.count()
+	switch {
+	case answered >= known:
+		return Everybody
+	case answered >= layout.Majority(known):
+		return Majority
+	}
+	return Minority
+}
+
+// Minority says how few of the known servers have answered, or returns "" if they are a majority.
 func (r Roll) Minority() string {
-	if len(r.Brokers) == 0 {
+	if r.Attendance() != Minority {
 		return ""
+	}
+	answered, known := r.count()
+	return fmt.Sprintf("only %d of the %d known servers answered", answered, known)
+}
+
+// count returns how many servers have answered, and how many are known. Leaf nodes count only as peers of JetStream.
+func (r Roll) count() (answered, known int) {
+	if len(r.Brokers) == 0 {
+		return 0, 0
 	}
 	home := r.Brokers[0]
 	near := slice.Filter(home.Members(), func(s *Server) bool { return !home.Far(s) })
 	clusters := sorted.Set(slice.Map(near, func(s *Server) string { return s.Cluster }), home.Regions())
 	clusters = slices.DeleteFunc(clusters, func(name string) bool { return name == "" || slices.Contains(r.Gone, name) })
-	answered, known := r.countIn(clusters)
+	answered, known = r.countIn(clusters)
 	for _, s := range slice.Filter(near, func(s *Server) bool { return s.Group != nil && s.Group.Size > 1 }) {
 		peers := slice.Filter(r.members(), func(o *Server) bool { return o.Group != nil && o.Group.Size > 1 && o.Group.Domain == s.Group.Domain })
 		size := s.Group.Size
 		if len(r.Gone) > 0 { // JetStream still counts the servers of a region that is gone for good
 			size = min(size, len(s.RouteURLs))
 		}
-		if len(peers) < layout.Majority(size) {
+		if missesOnlyPeers := answered >= known && len(peers) < size; missesOnlyPeers || len(peers) < layout.Majority(size) {
 			answered = len(peers)
 			known = size
 		}
 	}
-	if known == 0 || answered >= layout.Majority(known) {
-		return ""
-	}
-	return fmt.Sprintf("only %d of the %d known servers answered", answered, known)
+	return answered, known
 }
 
 // countIn returns how many servers of some clusters have answered, and how many a connection or an earlier run has shown.

@@ -51,11 +51,9 @@ func (a *account) versions() []version {
 	return out
 }
 
-func (a *account) lastIssued() (last int64) {
-	for _, v := range a.versions() {
-		last = max(last, v.IssuedAt)
-	}
-	return last
+// onServers returns the JWT of each server.
+func (a *account) onServers() []string {
+	return slice.Map(sorted.Values(a.held), func(v version) string { return v.token })
 }
 
 func (r *rollout) find(match func(*account) bool) *account {
@@ -155,7 +153,7 @@ func (r *rollout) draft(a *account) (changes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if a.next, err = a.part.signInto(a.stored, key, r.Req.Now(), 0); err != nil {
+	if a.next, err = a.part.signInto(a.stored, key, keydir.After(r.Req.Now(), 0)); err != nil {
 		return nil, err
 	}
 	changes = edits(a.stored, a.next)

@@ -12,7 +12,6 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
@@ -84,7 +83,7 @@ func (p *part) differences(a, b version) ([]string, error) {
 }
 
 // signInto puts the part into an account, and signs the result with a date later than last.
-func (p *part) signInto(base version, key nkeys.KeyPair, now time.Time, last int64) (version, error) {
+func (p *part) signInto(base version, key nkeys.KeyPair, at keydir.Date) (version, error) {
 	doc, body, err := p.outside(base)
 	if err != nil {
 		return version{}, err
@@ -111,7 +110,7 @@ func (p *part) signInto(base version, key nkeys.KeyPair, now time.Time, last int
 	if body["revocations"] = revoked; len(revoked) == 0 {
 		delete(body, "revocations")
 	}
-	token, err := accounts.Sign(doc, key, now, last)
+	token, err := keydir.SealAccount(doc, key, at)
 	if err != nil {
 		return version{}, err
 	}

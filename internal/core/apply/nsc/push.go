@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
-	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/accounts"
@@ -83,12 +82,14 @@ func (r *rollout) push() error {
 	return nil
 }
 
-// issueTime returns the earliest date of an account's next JWT. See [keydir.Backdate] for a minority of the servers.
-func (r *rollout) issueTime() time.Time {
-	if r.servers.Roll().Minority() != "" {
-		return time.Time{}
-	}
-	return r.Req.Now()
+// nextDate returns the date of an account's next JWT, if that is signed now.
+func (r *rollout) nextDate(a *account, now time.Time) keydir.Date {
+	return keydir.NextDate(r.servers.Roll().Attendance(), now, a.stored.token, a.onServers())
+}
+
+// tooLate reports whether a version that the servers lack would overtake the changes of their majority.
+func (r *rollout) tooLate(a *account, v version) bool {
+	return len(r.lacking(a)) > 0 && keydir.Overtakes(r.servers.Roll().Attendance(), v.token, a.onServers())
 }
 
 // proveInForce adds to the plan the servers that enforce the new version of every account, and fails if any server does not.
@@ -175,7 +176,7 @@ func (r *rollout) pushRevocations(a *account) error {
 		return err
 	}
 	body, _ := doc["nats"].(map[string]any) // it has been decoded as an account
-	body["revocations"] = keydir.Revocations(slice.Map(a.versions(), func(v version) string { return v.token }), r.Req.Now())[base.Subject]
+	body["revocations"] = keydir.Revocations(append(a.onServers(), a.stored.token), r.Req.Now())[base.Subject]
 	public := r.operatorKey(a)
 	if public == "" {
 		return errors.New("the operator's key is offline")
@@ -185,7 +186,7 @@ func (r *rollout) pushRevocations(a *account) error {
 		return err
 	}
 	defer key.Wipe()
-	token, err := accounts.Sign(doc, key, r.issueTime(), a.lastIssued())
+	token, err := keydir.SealAccount(doc, key, r.nextDate(a, r.Req.Now()))
 	for _, l := range r.servers.Links() {
 		if err == nil {
 			err = l.Push(r.Req.Context, token)

@@ -17,7 +17,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 const (
@@ -32,11 +34,12 @@ type change struct {
 }
 
 type accountChange struct {
-	Base   string            `json:"base"` // the account's JWT in the store
-	Part   part              `json:"part"`
-	After  int64             `json:"after"`           // date of the latest version on any server
-	Names  map[string]string `json:"names,omitempty"` // names of revoked users, by key; sign cannot verify them
-	Signed string            `json:"signed,omitempty"`
+	Base        string            `json:"base"` // the account's JWT in the store
+	Part        part              `json:"part"`
+	After       int64             `json:"after"`                 // the new version must have a later date
+	Provisional bool              `json:"provisional,omitempty"` // it is for a minority of the servers; see [keydir.Provisional]
+	Names       map[string]string `json:"names,omitempty"`       // names of revoked users, by key; sign cannot verify them
+	Signed      string            `json:"signed,omitempty"`
 }
 
 func readChange(path string) (c change, err error) {
@@ -73,14 +76,14 @@ func (r *rollout) signAccounts() error {
 	r.markRevision()
 	for _, a := range r.accounts {
 		overtakes := func(v version) bool { return v.IssuedAt >= a.stored.IssuedAt && !a.part.same(v, a.next) }
-		if !a.marked && !slices.ContainsFunc(a.versions(), overtakes) {
+		if !a.marked && !r.tooLate(a, a.stored) && !slices.ContainsFunc(a.versions(), overtakes) {
 			continue
 		}
 		key, err := r.store.key(r.operatorKey(a))
 		if err != nil {
 			return err
 		}
-		a.next, err = a.part.signInto(a.stored, key, r.issueTime(), a.lastIssued())
+		a.next, err = a.part.signInto(a.stored, key, r.nextDate(a, r.Req.Now()))
 		if key.Wipe(); err != nil {
 			return err
 		}
@@ -100,8 +103,10 @@ func (r *rollout) takeSigned() error {
 	}
 	wanted, why := change{Schema: changeSchema}, ""
 	for _, a := range r.accounts {
-		if a.changes {
-			wanted.Accounts = append(wanted.Accounts, accountChange{Base: a.stored.token, Part: a.part, After: a.lastIssued(), Names: names})
+		if a.changes || r.tooLate(a, a.stored) {
+			earliest := r.nextDate(a, time.Time{})
+			wanted.Accounts = append(wanted.Accounts, accountChange{Base: a.stored.token, Part: a.part, After: earliest.Unix() - 1,
+				Provisional: r.servers.Roll().Attendance() == census.Minority, Names: names})
 			why = cmp.Or(why, r.take(a, returned))
 		}
 	}
@@ -130,6 +135,8 @@ func (r *rollout) take(a *account, returned change) string {
 			return "the file was signed with a key that may not sign accounts of operator " + r.operator.Name
 		case !a.part.same(signed, a.next):
 			return "the signed file does not match this plan, so a new one must be signed"
+		case r.tooLate(a, signed):
+			return "the signed file could undo revocations on the servers that have not answered, so a new one must be signed"
 		default:
 			a.next = signed
 			return ""
@@ -199,7 +206,11 @@ func (c *accountChange) sign(key nkeys.KeyPair, trusted []string, now time.Time)
 	if err := c.Part.check(); err != nil {
 		return nil, err
 	}
-	next, err := c.Part.signInto(base, key, now, max(c.After, base.IssuedAt))
+	at := keydir.After(now, max(c.After, base.IssuedAt))
+	if c.Provisional {
+		at = keydir.Provisional(c.After)
+	}
+	next, err := c.Part.signInto(base, key, at)
 	if err != nil {
 		return nil, err
 	}

@@ -4,9 +4,10 @@ package changes
 
 import (
 	"path/filepath"
-	"time"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/dev/test/guarantee"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 )
@@ -14,12 +15,6 @@ import (
 // This file follows docs/cluster.md#revoking-during-a-split for the targets of apply. Servers that take turns stand in for the two sides.
 
 const minorityWarning = "known servers answered; if the others still run"
-
-// awaitLaterDate returns when a JWT with the present date is newer than a backdated successor of the server's.
-func (s *site) awaitLaterDate() {
-	issued := s.path.access(s).(accountText).claims().IssuedAt
-	natstest.Until(s, "a later date", func() bool { return time.Now().Unix() > issued+1 })
-}
 
 // changeOn goes on with a number of servers. A space directory also wants a reason, because its doctor misses the others.
 func (s *site) changeOn(servers string) outcome {
@@ -44,12 +39,13 @@ func (s *site) removeOnMinority(t *guarantee.T, user holder) {
 	}
 }
 
-// The majority removes Bob. Then the minority removes Cy, from a copy of the checkout that still lists Bob.
+// The majority removes Bob. Then the minority removes others, one in each run, from a copy of the checkout that still lists Bob.
 func bothSidesRemove(t *guarantee.T, s *site) {
 	s.streams = nil
 	removeReader(s)
 	till := s.profiles["till"]
-	till.users = []string{"ann", "bob", "cy"}
+	leavers := []string{"cy", "di", "ed"}
+	till.users = append([]string{"ann", "bob"}, leavers...)
 	s.deploy()
 	all := s.moveToCluster()
 	s.job().want(0)
@@ -62,32 +58,37 @@ func bothSidesRemove(t *guarantee.T, s *site) {
 	}
 	ann := s.login("till")
 	bob := s.login("till.bob").control("news")
-	cy := s.login("till.cy").control("news")
+	held := slice.Map(leavers, func(name string) holder { return s.login("till." + name).control("news") })
 	main := s.checkout
 	standby := filepath.Join(filepath.Dir(main), "standby")
 	rig.CopyTree(t, main, standby)
 
-	s.awaitLaterDate()
 	all[:1].stop()
 	all[1:].awaitReady(s)
 	s.server = all[1].Server.Server
 	port := s.port
 	s.port = all[1].Options().Port
-	till.users = []string{"ann", "cy"}
+	till.users = append([]string{"ann"}, leavers...)
 	if s.changeOn("2").want(0).names(minorityWarning) {
 		t.Error("the majority's run warns")
 	}
-	s.awaitLaterDate()
 
 	all[1:].stop()
 	all[:1].start(s)
 	s.port = port
-	till.users = []string{"ann"}
+	staying := []string{"ann"}
 	if _, shared := s.path.(statePath); !shared { // all checkouts of a shared state have the same keys
 		s.checkout = standby
-		till.users = []string{"ann", "bob"}
+		staying = []string{"ann", "bob"}
 	}
-	s.removeOnMinority(t, cy)
+	for i, leaver := range held {
+		till.users = slices.Concat(staying, leavers[i+1:])
+		if i == 1 { // this JWT is signed without a server
+			s.commit()
+			s.run(s.path.command(), s.path.target(), s.path.delivery(), []string{"--offline"})
+		}
+		s.removeOnMinority(t, leaver)
+	}
 
 	all[1:].start(s)
 	all.awaitReady(s)
@@ -95,7 +96,7 @@ func bothSidesRemove(t *guarantee.T, s *site) {
 	s.checkout = main
 	till.users = []string{"ann"}
 	s.change("--servers", "3").want(0)
-	if all.admit(bob) || all.admit(cy) {
+	if all.admit(bob) || slices.ContainsFunc(held, all.admit) {
 		t.Violated("after the repeated run a removed user logs in")
 	}
 	ann.control("news")

@@ -51,10 +51,16 @@ func (h harness) accountAt(n *node) string {
 	return natstest.Must(n.AccountResolver().Fetch(account))(h.t)
 }
 
-// awaitLaterDate returns when a JWT with the present date is newer than a backdated successor of a server's.
-func (h harness) awaitLaterDate(n *node) {
-	issued := natstest.Must(jwt.DecodeAccountClaims(h.accountAt(n)))(h.t).IssuedAt
-	natstest.Until(h.t, "a later date", func() bool { return time.Now().Unix() > issued+1 })
+// dateAhead dates the account's JWT ahead of the clock, as quick runs do. The dates of its successors then show no passing time.
+func (h harness) dateAhead(holders []*node) {
+	keys := directory{h.site}.keys()
+	unlock := natstest.Must(keys.Lock(h.t.Context()))(h.t)
+	defer unlock()
+	account := natstest.Must(keys.Account("shop", ""))(h.t)
+	token := natstest.Must(keys.Redate(account, time.Now().Add(10*time.Minute)))(h.t)
+	for _, n := range holders {
+		natstest.OK(h.t, n.AccountResolver().Store(account.Public, token))
+	}
 }
 
 // heal returns when all servers run, and have agreed on one JWT.
@@ -94,21 +100,26 @@ func bothSidesRevoke(t *guarantee.T, h harness) {
 	alice := h.admit("alice")
 	bob := h.admit("bob")
 	carol := h.admit("carol")
+	other := h.admit(realID)
 	h.enter(bob, h.nodes...)
 	sessions := h.enter(alice, h.near())
+	h.dateAhead(h.nodes)
 	rig.CopyTree(t, h.path(h.dir), h.path("standby"))
 
 	h.only(h.nodes[:2])
-	h.awaitLaterDate(h.near())
 	first := h.mustRun("revoke " + alice.name + " --servers 2" + directory{h.site}.target())
 	if first.says(minorityWarning) || connected(sessions[0].Conn) {
 		t.Error("the majority's revocation warns, or has left alice connected")
 	}
-	h.awaitLaterDate(h.near())
 
 	h.only(h.nodes[2:])
 	h.dir = "standby"
-	h.revokeOnMinority(t, bob)
+	for range 3 { // these JWTs are signed without a server, and the last is later than the majority's
+		h.dateAhead(nil)
+	}
+	for _, p := range []*person{other, bob} { // however many runs there are, none may overtake the majority's
+		h.revokeOnMinority(t, p)
+	}
 	h.heal()
 	h.wantStillOut(t, alice)
 

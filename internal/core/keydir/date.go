@@ -1,0 +1,103 @@
+package keydir
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/nats/census"
+)
+
+// When the two sides of a split meet again, all servers keep the account JWT with the latest date. So the second after the last common JWT
+// is reserved for the minority: all that is pushed there has this date, and a majority that misses servers skips it.
+
+// provisionalID begins the jti of a JWT with the minority's date. Servers only compare one jti with another.
+const provisionalID = "PROVISIONAL"
+
+// Date is the issue time of an account JWT.
+type Date struct {
+	time.Time
+	provisional bool
+}
+
+// later returns now, but at least one second after last. A resolver keeps the JWT with the later iat, and treats two JWTs from the same
+// second as equal, because jti does not cover limits or exports.
+func later(now time.Time, last int64) time.Time {
+	if now.Unix() > last {
+		return now
+	}
+	return time.Unix(last+1, 0)
+}
+
+// After returns the date now, but at least one second after last.
+func After(now time.Time, last int64) Date { return Date{Time: later(now, last)} }
+
+// Provisional returns the minority's date, which is the second after last.
+func Provisional(last int64) Date { return Date{Time: time.Unix(last+1, 0), provisional: true} }
+
+// NextDate returns the date of the successor of an account's own JWT and of those of the servers that have answered.
+func NextDate(attendance census.Attendance, now time.Time, own string, serverJWTs []string) Date {
+	var onServers, common int64
+	for _, token := range serverJWTs {
+		c := standardClaims(token)
+		onServers = max(onServers, c.IssuedAt)
+		if isProvisional(c) {
+			c.IssuedAt--
+		}
+		common = max(common, c.IssuedAt)
+	}
+	last := max(onServers, standardClaims(own).IssuedAt)
+	switch {
+	case attendance == census.Minority && onServers > 0:
+		return Provisional(common)
+	case attendance == census.Minority:
+		return Provisional(last)
+	case attendance == census.Majority:
+		return After(now, last+1)
+	}
+	return After(now, last)
+}
+
+// Overtakes reports whether a JWT is dated too late for a minority of the servers, as one is that was signed without them.
+func Overtakes(attendance census.Attendance, token string, serverJWTs []string) bool {
+	if attendance != census.Minority || slices.Contains(serverJWTs, token) {
+		return false
+	}
+	c := standardClaims(token)
+	reserved := NextDate(attendance, time.Time{}, token, serverJWTs).Unix()
+	return c.IssuedAt > reserved || c.IssuedAt == reserved && !isProvisional(c)
+}
+
+func isProvisional(c jwt.ClaimsData) bool { return strings.HasPrefix(c.ID, provisionalID) }
+
+// standardClaims returns the zero value for a token that is no JWT.
+func standardClaims(token string) (c jwt.ClaimsData) {
+	if Payload(token, &c) != nil {
+		return jwt.ClaimsData{}
+	}
+	return c
+}
+
+// SetAttendance tells a directory how many servers its run has reached.
+func SetAttendance(d *Dir, attendance census.Attendance) { d.attendance.Store(int32(attendance)) }
+
+// nextDate is [NextDate] for the directory's run. The operator has signed serverJWTs.
+func (d *Dir) nextDate(now time.Time, own string, serverJWTs []string) Date {
+	return NextDate(census.Attendance(d.attendance.Load()), now, own, serverJWTs)
+}
+
+// Misdated reports whether a JWT must be signed again before the directory's run pushes it, even if its claims stay.
+func Misdated(d *Dir, token string, serverJWTs []string) bool {
+	attendance := census.Attendance(d.attendance.Load())
+	allHaveIt := !slices.ContainsFunc(serverJWTs, func(held string) bool { return held != token })
+	if allHaveIt && attendance != census.Majority {
+		return false
+	}
+	c := standardClaims(token)
+	signed := slices.DeleteFunc(d.Signed(c.Subject, serverJWTs), BlocksConnections)
+	behind := c.IssuedAt < lastIssued(signed...)
+	mayLose := attendance == census.Majority && isProvisional(c) // its servers may have been slow to answer
+	return behind || mayLose || Overtakes(attendance, token, signed)
+}
