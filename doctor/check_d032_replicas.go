@@ -35,7 +35,7 @@ type groupState struct {
 func judgeReplicas(j *judging) []Result {
 	return j.perStore(wantReplicas, func(h *seenAccount, streams []*seenStream) finding {
 		f, n := finding{unseen: h.unseen}, len(streams)
-		var away []string
+		var away, doubted []string
 		for _, s := range streams {
 			state, server := h.replicas(s)
 			how, differing := j.divergence(s)
@@ -54,7 +54,14 @@ func judgeReplicas(j *judging) []Result {
 			case state.away.why != "":
 				away = append(away, s.name)
 				f.unseen = cmp.Or(f.unseen, state.away)
+			case j.mayHaveRestarted(s):
+				doubted = append(doubted, s.name)
 			}
+		}
+		if len(doubted) > 0 {
+			f.rows = append(f.rows, Result{Object: labeled("account", h.account), Status: Pass, Want: "messages that outlive their server",
+				Got:  "one replica, and no message from before its server started: " + list(doubted, maxPlaces),
+				Hint: hintRestarted})
 		}
 		if len(away) > 0 {
 			f.unseen.why = fmt.Sprintf("%s of %d could not be checked (%s): %s", textfmt.Count(len(away), "stream"), n, list(away, maxPlaces), f.unseen.why)
@@ -64,6 +71,26 @@ func judgeReplicas(j *judging) []Result {
 		}
 		return f
 	})
+}
+
+const hintRestarted = "if that server has lost its store, the cluster has started such a stream again, empty: " +
+	"restore a backup if messages are missing, and give the stream three replicas"
+
+// mayHaveRestarted reports whether nothing shows that the only copy of a stream in a cluster has outlived its server's last start. A
+// cluster replaces a lost copy by an empty one with the same date, and no server keeps a trace of that.
+func (j *judging) mayHaveRestarted(s *seenStream) bool {
+	if len(s.copies) != 1 {
+		return false
+	}
+	only := s.copies[0]
+	at := slices.IndexFunc(j.view.members, func(m *member) bool { return m.Name == only.server && m.varz != nil })
+	lasting := only.Config["storage"] != "memory" && resources.Number(only.Config["num_replicas"]) <= 1
+	if at < 0 || !lasting || only.Created.IsZero() {
+		return false
+	}
+	started := j.view.members[at].varz.Start
+	hasOlder := only.Messages > 0 && only.Oldest.Before(started)
+	return only.Created.Before(started) && !hasOlder
 }
 
 func (j *judging) hintReplicas(h *seenAccount, s *seenStream, state groupState) string {

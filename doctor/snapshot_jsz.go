@@ -31,11 +31,12 @@ type Stream struct {
 	Origins  []Origin `json:"origins,omitempty"` // its mirror or sources, which only the leader reports on
 	Orphan   bool     `json:"orphan,omitempty"`  // the server is in a cluster that has not given it this stream
 
-	// The first and the last message of a stream with replicas, and their times.
-	First  uint64    `json:"first_seq,omitempty"`
-	Last   uint64    `json:"last_seq,omitempty"`
-	Oldest time.Time `json:"first_ts,omitzero"`
-	Newest time.Time `json:"last_ts,omitzero"`
+	// In a cluster, the first and the last message, their times, and when the cluster made the stream.
+	First   uint64    `json:"first_seq,omitempty"`
+	Last    uint64    `json:"last_seq,omitempty"`
+	Oldest  time.Time `json:"first_ts,omitzero"`
+	Newest  time.Time `json:"last_ts,omitzero"`
+	Created time.Time `json:"created,omitzero"`
 }
 
 // Origin is the state of a stream's copying from another.
@@ -158,6 +159,7 @@ type streamData struct {
 	Config    resources.Config `json:"config"`
 	Cluster   *groupData       `json:"cluster"`
 	RaftGroup string           `json:"stream_raft_group"`
+	Created   time.Time        `json:"created"`
 	Consumers []consumerData   `json:"consumer_detail"`
 	Mirror    *originData      `json:"mirror"`
 	Sources   []*originData    `json:"sources"`
@@ -258,7 +260,8 @@ func (z *Consumerz) decode(s Server, data []byte) string {
 
 func (d *streamData) read() Stream {
 	s := Stream{Name: d.Name, Config: d.Config, Group: d.Cluster.read(), Messages: d.State.Messages, Bytes: d.State.Bytes}
-	if s.Group != nil && len(s.Group.Replicas) > 0 {
+	if d.RaftGroup != "" || s.Group != nil && len(s.Group.Replicas) > 0 {
+		s.Created = d.Created
 		s.First = d.State.First
 		s.Last = d.State.Last
 		s.Oldest = d.State.Oldest

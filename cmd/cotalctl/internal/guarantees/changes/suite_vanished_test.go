@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -107,6 +108,33 @@ func begunAgain(t *guarantee.T, s *site) {
 	checkNamed(t, s.job().want(0), "has begun again without its earlier messages (read by packer)")
 	if s.job().want(0).names("has begun again") {
 		t.Error("the next run reports the loss again")
+	}
+}
+
+// No record has the sequence that the stream had reached, so only the doctor can speak of it.
+func onlyReplicaLost(t *guarantee.T, s *site) {
+	doubt := regexp.MustCompile(`no message from before its server started: .*ORDERS`)
+	if _, byFlag := s.path.(contractPath); !byFlag {
+		s.streams["ORDERS"]["replicas"] = 1
+	}
+	s.deploy()
+	all := s.moveToCluster()
+	s.job("--force").want(0)
+	all.awaitReady(s)
+	s.login("till").store("orders.eu")
+	holder := all[slices.IndexFunc(all, func(m *member) bool { return slices.Contains(members{m}.streams(s), "ORDERS") })]
+	restart := func(meanwhile func(*site)) outcome {
+		holder.Stop()
+		meanwhile(s)
+		members{holder}.start(s)
+		all.awaitReady(s)
+		return s.doctor()
+	}
+	if doubt.MatchString(restart(func(*site) {}).stdout) {
+		t.Error("the doctor doubts a stream that has kept its messages")
+	}
+	if !doubt.MatchString(restart(holder.wipe).stdout) {
+		t.Violated("the doctor does not name the stream that has begun again")
 	}
 }
 
