@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
@@ -141,7 +142,8 @@ func (f clusterFlags) common(a *app.App) (*keydir.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.Password = strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
+	text, _ = source.Text(f.PeerPasswordFile, text) // what is not text is refused below, without being quoted
+	c.Password = strings.TrimSpace(string(text))
 	if !peerPassword().MatchString(c.Password) {
 		return nil, exit.Failed(fmt.Errorf("%s must hold one password of letters, digits and +/=_.~-", show.Path(f.PeerPasswordFile)),
 			"make one with: openssl rand -hex 24")

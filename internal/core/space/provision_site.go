@@ -69,8 +69,12 @@ func CheckAgreement(s *Space) error {
 func comparisonOf(s *Space, accounts []string) (census.Comparison, error) {
 	keys := map[string]string{}
 	for _, name := range accounts {
-		if a, err := s.Account(name); err == nil { // a new account has no streams
+		a, err := s.Account(name)
+		switch {
+		case err == nil:
 			keys[name] = a.Public
+		case !errors.Is(err, keydir.ErrNotFound): // a new account has no streams
+			return census.Comparison{}, err
 		}
 	}
 	err := s.Servers.connectDoctor()

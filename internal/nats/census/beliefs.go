@@ -174,7 +174,15 @@ func (b Beliefs) addStreams(ctx context.Context, c *Census, nc *nats.Conn, accou
 				Streams []streamDetail `json:"stream_detail"`
 			} `json:"account_details"`
 		}
-		if json.Unmarshal(answers[s.ID].Data, &data) != nil || len(data.Accounts) != 1 { // it has no store of the account
+		answer := answers[s.ID]
+		switch {
+		case answer.Spared:
+			continue
+		case answer.Error != nil:
+			return fmt.Errorf("server %s has not listed its streams: %s", s.Name, answer.Error.Description)
+		case json.Unmarshal(answer.Data, &data) != nil:
+			return fmt.Errorf("server %s has listed its streams in an unknown form", s.Name)
+		case len(data.Accounts) != 1: // it has no store of the account
 			continue
 		}
 		if earliest.IsZero() || data.Now.Before(earliest) {

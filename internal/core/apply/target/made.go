@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
@@ -82,25 +83,26 @@ func (m *Made) has(a provision.Action) bool {
 func (m *Made) Mark(stores []*assess.Store, plan *provision.Plan) {
 	losses := m.losses(plan)
 	for _, s := range stores {
-		s.Loss = losses[s.Store]
+		s.Loss = losses[s.Place]
 	}
 }
 
 // Misses reports whether [Made.Mark] would mark a store.
 func (m *Made) Misses(plan *provision.Plan) bool { return len(m.losses(plan)) > 0 }
 
-func (m *Made) losses(plan *provision.Plan) map[*jsplan.Store]*assess.Loss {
+func (m *Made) losses(plan *provision.Plan) map[travel.Place]*assess.Loss {
 	// The clusters of a supercluster have other names, but the same stores.
 	remains := slices.ContainsFunc(plan.Actions, func(a provision.Action) bool { return a.Store != nil && a.Store.Actual != nil && m.has(a) })
-	cluster := *cmp.Or(m.site.Cluster, &plan.Cluster)
+	cluster := m.clusterOf(plan)
 	moved := !m.Own && m.Cluster != cluster && !remains
-	losses := map[*jsplan.Store]*assess.Loss{}
+	losses := map[travel.Place]*assess.Loss{}
 	for _, a := range plan.Actions {
 		if a.Store == nil {
 			continue
 		}
+		at := travel.Place{Account: a.Account, Stream: a.Name}
 		if m.Own == m.site.Own && a.Store.Actual != nil && a.Store.Last < m.Reached[a.Account+"/"+a.Name] {
-			losses[a.Store] = &assess.Loss{Restarted: true}
+			losses[at] = &assess.Loss{Restarted: true}
 		}
 		unasked := m.site.Cluster != nil && a.Action == provision.Create && !a.Store.Missing
 		if !a.Store.Missing && !unasked {
@@ -112,24 +114,26 @@ func (m *Made) losses(plan *provision.Plan) map[*jsplan.Store]*assess.Loss {
 		}
 		switch {
 		case a.Store.Declared["storage"] == "memory" && m.has(a): // no restart keeps it
-			losses[a.Store] = &assess.Loss{}
+			losses[at] = &assess.Loss{}
 		case len(a.Store.Strays) > 0:
-			losses[a.Store] = &assess.Loss{Elsewhere: "a copy that the cluster does not know is still on " + textfmt.Some(a.Store.Strays, 3) +
+			losses[at] = &assess.Loss{Elsewhere: "a copy that the cluster does not know is still on " + textfmt.Some(a.Store.Strays, 3) +
 				", which deletes it about 30 s after it has joined", Hint: census.SaveOrphans}
 		case holds:
-			losses[a.Store] = &assess.Loss{InDirectory: true}
+			losses[at] = &assess.Loss{InDirectory: true}
 		case inDirectory || !m.has(a):
 		case moved:
-			losses[a.Store] = &assess.Loss{Elsewhere: "it was made on " + serversOf(m.Cluster) + ", and this is " + serversOf(cluster)}
+			losses[at] = &assess.Loss{Elsewhere: "it was made on " + serversOf(m.Cluster) + ", and this is " + serversOf(cluster)}
 			if m.Cluster == "" {
-				losses[a.Store].Hint = "if that server has joined this cluster, it deletes its streams; " + census.SaveOrphans
+				losses[at].Hint = "if that server has joined this cluster, it deletes its streams; " + census.SaveOrphans
 			}
 		default:
-			losses[a.Store] = &assess.Loss{Unasked: unasked}
+			losses[at] = &assess.Loss{Unasked: unasked}
 		}
 	}
 	return losses
 }
+
+func (m *Made) clusterOf(plan *provision.Plan) string { return *cmp.Or(m.site.Cluster, &plan.Cluster) }
 
 func serversOf(cluster string) string {
 	if cluster == "" {
@@ -158,7 +162,7 @@ func (m *Made) Record(plan *provision.Plan, applied bool) {
 			reached[a.Account+"/"+a.Name] = 1 << (bits.Len64(last) - 1)
 		}
 	}
-	m.write(plan.Cluster, stores, reached)
+	m.write(m.clusterOf(plan), stores, reached)
 }
 
 // Replace records the stores that a restore has made.

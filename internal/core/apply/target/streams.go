@@ -234,7 +234,8 @@ func (s *Stores) Postpone(names []string) (postponed []string) {
 		if a.Kind != provision.KindConsumer {
 			_, name = apply.StoreName(name)
 		}
-		needsConsent := losses[a.Store] != nil && losses[a.Store].Elsewhere != ""
+		loss := losses[travel.Place{Account: a.Account, Stream: a.Name}]
+		needsConsent := loss != nil && loss.Elsewhere != ""
 		if (a.Action == provision.Update || a.Action == provision.Delete || needsConsent) && slices.Contains(names, name) {
 			postponed, held[[2]string{a.Account, a.Name}] = append(postponed, name), true
 		}

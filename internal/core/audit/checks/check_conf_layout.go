@@ -49,7 +49,7 @@ func memberOf(s *inventory.Server) *member {
 		return nil
 	}
 	m := &member{Server: s, cluster: cmp.Or(cluster.Get("name"), gateway.Get("name")).Text(), gateways: map[string][]string{},
-		route: ownAddress(cluster), gateway: ownAddress(gateway), jetStream: runsJetStream(s.Conf.Root.Get("jetstream"))}
+		route: ownAddress(cluster), gateway: ownAddress(gateway), jetStream: s.Conf.Root.Get("jetstream").Enabled()}
 	lists := []*natsconf.Node{cluster.Get("routes"), gateway.Get("gateways")}
 	m.routes = dialled(cluster.Get("routes"))
 	remote := 0
@@ -66,14 +66,6 @@ func memberOf(s *inventory.Server) *member {
 	}
 	m.votes = layout.Votes(len(m.routes), remote)
 	return m
-}
-
-func runsJetStream(setting *natsconf.Node) bool {
-	if setting.IsBlock() {
-		setting = setting.Get("enabled")
-		return setting == nil || setting.True()
-	}
-	return setting.True() || strings.HasPrefix(strings.ToLower(setting.Text()), "enable")
 }
 
 // dialled returns an address for each URL that the server counts. It drops only a URL whose text is repeated.
