@@ -59,10 +59,11 @@ type busy struct {
 	space *cotaltest.Space
 	def   ep.Definition
 
-	conn       *cotal.Conn
-	network    network
-	reconnects atomic.Int64
-	next       atomic.Pointer[[]byte] // the file that a renewal gets
+	conn         *cotal.Conn
+	network      network
+	reconnects   atomic.Int64
+	next         atomic.Pointer[[]byte] // the file that a renewal gets
+	firstExpires time.Time
 
 	runs    atomic.Int64
 	finish  chan struct{}
@@ -95,13 +96,20 @@ func newBusy(t *testing.T, s *cotaltest.Space, name string, ttl, limit time.Dura
 			{Declaration: ep.Declaration{Name: "build", Action: true}}, {Declaration: ep.Declaration{Name: "attach"}}}}}
 	b.next.Store(new(b.file(name, 0)))
 	b.alice = s.Agent(name, granting(cotaltest.Grant(b.def)))
-	b.conn = s.Connect(b.file(name, ttl), cotal.NoTasks(), cotal.Renewal(func(context.Context) ([]byte, error) { return *b.next.Load(), nil }),
+	setUp := make(chan struct{})
+	defer close(setUp)
+	renew := func(context.Context) ([]byte, error) {
+		<-setUp // a renewal reconnects, and so would lose a request of the set-up
+		return *b.next.Load(), nil
+	}
+	b.conn = s.Connect(b.file(name, ttl), cotal.NoTasks(), cotal.Renewal(renew),
 		cotal.NATS(nats.SetCustomDialer(&b.network), nats.ReconnectWait(10*time.Millisecond),
 			nats.ReconnectHandler(func(nc *nats.Conn) {
 				if nc.Flush() == nil { // until the server has the subscriptions again, it drops a session's frames
 					b.reconnects.Add(1)
 				}
 			})))
+	b.firstExpires = b.conn.Expires()
 	service := cotaltest.Must(b.conn.Serve(ctx, nil))(t)
 	service.Handle("build", b.build)
 	accepted := make(chan *session.Session, 1)
@@ -240,9 +248,10 @@ func TestWorkOutlivesAConnection(t *testing.T) {
 	var all sync.WaitGroup
 	for name, test := range map[string]func(*testing.T, string){
 		"renewal": func(t *testing.T, name string) {
-			b := newBusy(t, s, name, briefTTL, belowAckWait)
-			expired := time.After(briefTTL) // the broker then closes what still uses the first file
-			cotaltest.Await(t, "the renewal", func() bool { return time.Until(b.conn.Expires()) > briefTTL })
+			const ttl = 2 * briefTTL // the set-up must end within it
+			b := newBusy(t, s, name, ttl, belowAckWait)
+			expired := time.After(time.Until(b.firstExpires) + time.Second) // the broker then closes what still uses the first file
+			cotaltest.Await(t, "the renewal", func() bool { return time.Until(b.conn.Expires()) > ttl })
 			<-expired
 			b.goesOn(name)
 		},
