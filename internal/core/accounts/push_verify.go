@@ -328,7 +328,7 @@ func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 		return "", nil
 	}
 	untouched := !a.HasNews(seen) && !c.Deleted(a) // no other program has changed or deleted the account
-	if untouched && !keydir.Misdated(c.Dir, a.JWT, seen) {
+	if untouched && !keydir.NeedsDate(c.Dir, a.JWT, seen) {
 		return a.JWT, nil
 	}
 	err = c.Update(c.ctx, func(r Locked) error {
@@ -338,7 +338,7 @@ func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 		}
 		token = merged.JWT
 		if c.Deleted(merged) { // only a different JWT brings the account back
-			if token, err = c.Dir.Redate(merged, c.Now()); err != nil {
+			if token, err = c.Dir.Redate(merged, seen, c.Now()); err != nil {
 				return err
 			}
 		}
@@ -352,7 +352,7 @@ func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 func (c *pushRun) mergeSystem(a *keydir.Account) (token string, err error) {
 	seen := c.seen[a.Public]
 	serversDiffer := slices.ContainsFunc(seen, func(serverJWT string) bool { return serverJWT != a.JWT })
-	if !serversDiffer && !c.PushOnly && !keydir.Misdated(c.Dir, a.JWT, seen) {
+	if !serversDiffer && !c.PushOnly && !keydir.NeedsDate(c.Dir, a.JWT, seen) {
 		return a.JWT, nil
 	}
 	c.SystemAhead = c.Dir.SystemAhead(seen)

@@ -92,7 +92,8 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 		revision = s.nextRevision(old, out.diff)
 	}
 	baseMatches := len(out.diff) == 0 && revisionOf(base.JWT) == revision
-	keepsDate := base.Claims.IssuedAt >= old.Claims.IssuedAt && !Misdated(d, base.JWT, s.Held) // otherwise base must be signed again
+	redate := s.Keep && NeedsDate(d, base.JWT, s.Held) // a push asks with Keep, so no plan shows a change of only the date
+	keepsDate := base.Claims.IssuedAt >= old.Claims.IssuedAt && !redate
 	if baseMatches && keepsDate {
 		next.Change = None
 		if base != old { // store the servers' JWT as it is

@@ -32,7 +32,7 @@ func (d *Dir) checkNotBlocked(a *Account, serverJWTs []string) error {
 	if !slices.ContainsFunc(serverJWTs, isUnknownBlock) {
 		return nil
 	}
-	signed := d.Signed(a.Public, serverJWTs)
+	signed := serverJWTs
 	if len(signed) == 0 || !isUnknownBlock(slices.MaxFunc(signed, oldestFirst)) { // a server may have missed the JWT that opened the account
 		return nil
 	}
@@ -103,7 +103,7 @@ func (d *Dir) Shut(token string, serverJWTs []string, p Passage, restoreAccount 
 		c.Limits.Imports, c.Imports = jwt.NoLimit, jwt.Imports{in}
 		p.makeRoom(&c.Limits.JetStreamLimits)
 	}
-	return d.signAccount(c, After(now, max(c.IssuedAt, lastIssued(serverJWTs...))))
+	return d.signAccount(c, d.nextDate(now, token, serverJWTs))
 }
 
 func (d *Dir) signAccount(c *jwt.AccountClaims, at Date) (string, error) {
@@ -159,15 +159,15 @@ func (d *Dir) Reopen(a *Account, serverJWTs []string, now time.Time) (string, er
 			last = max(last, lastIssued(token))
 		}
 	}
-	if last < a.Claims.IssuedAt {
+	if last < a.Claims.IssuedAt && !NeedsDate(d, a.JWT, serverJWTs) {
 		return a.JWT, nil
 	}
-	return d.Redate(a, later(now, last))
+	return d.Redate(a, serverJWTs, now)
 }
 
-// Redate signs an account's unchanged claims again with a later date, and stores the result.
-func (d *Dir) Redate(a *Account, now time.Time) (string, error) {
-	token, err := d.signAgain(a.JWT, later(now, a.Claims.IssuedAt))
+// Redate signs an account's unchanged claims again with the next date, and stores the result.
+func (d *Dir) Redate(a *Account, serverJWTs []string, now time.Time) (string, error) {
+	token, err := d.signAgain(a.JWT, d.nextDate(now, a.JWT, serverJWTs))
 	if err == nil {
 		err = d.writeMerged(a, a.nextState(nil))
 	}
@@ -178,10 +178,10 @@ func (d *Dir) Redate(a *Account, now time.Time) (string, error) {
 }
 
 // signAgain signs an account's claims with this operator. Unknown claims are preserved.
-func (d *Dir) signAgain(token string, at time.Time) (string, error) {
+func (d *Dir) signAgain(token string, at Date) (string, error) {
 	all, err := tokenEntries(token)
 	if err != nil {
 		return "", err
 	}
-	return d.signEntries(all.revised(revisionOf(token)), Date{Time: at})
+	return d.signEntries(all.revised(revisionOf(token)), at)
 }

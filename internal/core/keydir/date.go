@@ -60,15 +60,31 @@ func NextDate(attendance census.Attendance, now time.Time, own string, serverJWT
 	return After(now, last)
 }
 
-// Overtakes reports whether a JWT is dated too late for a minority of the servers, as one is that was signed without them.
-func Overtakes(attendance census.Attendance, token string, serverJWTs []string) bool {
-	if attendance != census.Minority || slices.Contains(serverJWTs, token) {
-		return false
-	}
+// Misdated reports whether a JWT must be signed again before it goes to some servers, even if its claims stay. It may have been signed
+// without them, or for the other side of a split.
+func Misdated(attendance census.Attendance, token string, serverJWTs []string) bool {
 	c := standardClaims(token)
-	reserved := NextDate(attendance, time.Time{}, token, serverJWTs).Unix()
-	return c.IssuedAt > reserved || c.IssuedAt == reserved && !isProvisional(c)
+	var latest int64
+	for _, held := range serverJWTs {
+		latest = max(latest, standardClaims(held).IssuedAt)
+	}
+	isNew := !slices.Contains(serverJWTs, token)
+	earliest := NextDate(attendance, time.Time{}, "", serverJWTs).Unix()
+	switch {
+	case latest == 0:
+		return false
+	case c.IssuedAt < latest:
+		return true
+	case attendance == census.Minority:
+		return isNew && (c.IssuedAt != earliest || !isProvisional(c))
+	case attendance == census.Majority && isNew && c.IssuedAt < earliest:
+		return true
+	}
+	return isProvisional(c)
 }
+
+// IsProvisional reports whether a JWT has the minority's date, which may be earlier than its predecessor's.
+func IsProvisional(token string) bool { return isProvisional(standardClaims(token)) }
 
 func isProvisional(c jwt.ClaimsData) bool { return strings.HasPrefix(c.ID, provisionalID) }
 
@@ -83,21 +99,16 @@ func standardClaims(token string) (c jwt.ClaimsData) {
 // SetAttendance tells a directory how many servers its run has reached.
 func SetAttendance(d *Dir, attendance census.Attendance) { d.attendance.Store(int32(attendance)) }
 
-// nextDate is [NextDate] for the directory's run. The operator has signed serverJWTs.
+// nextDate is [NextDate] for the directory's run.
 func (d *Dir) nextDate(now time.Time, own string, serverJWTs []string) Date {
 	return NextDate(census.Attendance(d.attendance.Load()), now, own, serverJWTs)
 }
 
-// Misdated reports whether a JWT must be signed again before the directory's run pushes it, even if its claims stay.
-func Misdated(d *Dir, token string, serverJWTs []string) bool {
-	attendance := census.Attendance(d.attendance.Load())
-	allHaveIt := !slices.ContainsFunc(serverJWTs, func(held string) bool { return held != token })
-	if allHaveIt && attendance != census.Majority {
+// NeedsDate is [Misdated] for a directory's run.
+func NeedsDate(d *Dir, token string, serverJWTs []string) bool {
+	if allHaveIt := !slices.ContainsFunc(serverJWTs, func(held string) bool { return held != token }); allHaveIt && !IsProvisional(token) {
 		return false
 	}
-	c := standardClaims(token)
-	signed := slices.DeleteFunc(d.Signed(c.Subject, serverJWTs), BlocksConnections)
-	behind := c.IssuedAt < lastIssued(signed...)
-	mayLose := attendance == census.Majority && isProvisional(c) // its servers may have been slow to answer
-	return behind || mayLose || Overtakes(attendance, token, signed)
+	signed := slices.DeleteFunc(d.Signed(standardClaims(token).Subject, serverJWTs), BlocksConnections)
+	return Misdated(census.Attendance(d.attendance.Load()), token, signed)
 }

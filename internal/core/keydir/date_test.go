@@ -20,6 +20,7 @@ func TestMajorityKeepsTheLatestDate(t *testing.T) {
 	}
 	seeded.Check(t, func(t *rapid.T) {
 		clock := rapid.Map(rapid.Int64Range(1000, 1004), func(s int64) time.Time { return time.Unix(s, 0) })
+		sides := rapid.SampledFrom([]census.Attendance{census.Majority, census.Minority})
 		sign := func(at Date) string {
 			token, err := SealAccount(Document{"sub": "account"}, operator, at)
 			if err != nil {
@@ -38,14 +39,15 @@ func TestMajorityKeepsTheLatestDate(t *testing.T) {
 			},
 			"change": func(t *rapid.T) {
 				token := own(t)
-				side := rapid.SampledFrom([]census.Attendance{census.Majority, census.Minority}).Draw(t, "side")
+				side := sides.Draw(t, "side")
 				*token = sign(NextDate(side, clock.Draw(t, "now"), *token, []string{held[side]}))
 				held[side] = *token
 			},
 			"push unchanged": func(t *rapid.T) {
 				token := own(t)
-				if !Overtakes(census.Minority, *token, []string{held[census.Minority]}) {
-					held[census.Minority] = *token
+				side := sides.Draw(t, "side")
+				if !Misdated(side, *token, []string{held[side]}) {
+					held[side] = *token
 				}
 			},
 			"": func(t *rapid.T) {

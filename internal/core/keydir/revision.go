@@ -139,7 +139,7 @@ func (d *Dir) DenyOnly(a *Account, serverJWTs []string, more jwt.RevocationList,
 	}
 	// base has the highest revision, but resolvers keep the JWT with the latest date. If that is another JWT, base must be signed again.
 	hasLatestDate := lastIssued(base) == lastIssued(serverJWTs...)
-	if reflect.DeepEqual(was, next) && hasLatestDate && !Misdated(d, base, serverJWTs) {
+	if reflect.DeepEqual(was, next) && hasLatestDate && !NeedsDate(d, base, serverJWTs) {
 		return base, nil
 	}
 	return d.signEntries(next.revised(revisionOf(base)), d.nextDate(now, base, serverJWTs))

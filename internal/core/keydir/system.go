@@ -92,7 +92,7 @@ func (d *Dir) SystemWith(serverJWTs []string) (string, error) {
 	all := append([]string{d.loaded.system}, d.Signed(c.Subject, serverJWTs)...)
 	for _, token := range all {
 		has, err := tokenEntries(token)
-		if err != nil || lastIssued(token) < lastIssued(all...) || Misdated(d, token, serverJWTs) {
+		if err != nil || lastIssued(token) < lastIssued(all...) || NeedsDate(d, token, serverJWTs) {
 			continue
 		}
 		if revisionOf(token) == revisionOf(d.loaded.system) && len(has.diff(want)) == 0 {

@@ -222,7 +222,8 @@ func (d *Dir) DraftRenewal(serverJWTs []string, now time.Time, rand io.Reader) (
 		recordExpiry(c, u.Issuer, u.Expires)
 	}
 	dropExpiredKeys(c, now)
-	if r.JWT, err = d.signAfterServers(c, serverJWTs, now); err != nil {
+	// A renewal cannot count the servers, and may be on a minority. So it takes the earliest date, which a majority's revocation beats.
+	if r.JWT, err = d.signAfterServers(c, serverJWTs, time.Time{}); err != nil {
 		return nil, err
 	}
 	// Test for disk space before the push. Otherwise each attempt on a full disk would add a key to the servers' JWT.

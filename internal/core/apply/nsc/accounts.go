@@ -51,6 +51,12 @@ func (a *account) versions() []version {
 	return out
 }
 
+// isBehind reports whether a server's version is older than the store's. The date of a provisional one does not show that.
+func (a *account) isBehind(v version) bool {
+	earlierRevision := a.part.revisionIn(v).Number < a.part.revisionIn(a.stored).Number
+	return v.IssuedAt < a.stored.IssuedAt || earlierRevision && keydir.IsProvisional(a.stored.token)
+}
+
 // onServers returns the JWT of each server.
 func (a *account) onServers() []string {
 	return slice.Map(sorted.Values(a.held), func(v version) string { return v.token })

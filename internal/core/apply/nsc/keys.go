@@ -134,7 +134,7 @@ func (r *rollout) planScopes(a *account) error {
 			scopes[k.Key] = jwtplan.Rescoped{Profile: k.Profile, Had: found, Has: next}
 			applied := jwtplan.Scope(r.Old, r.OldTemplate(k), k, next.Role) // the old template exists, or the key would have been replaced
 			r.NoteScope(k.Profile, applied, next)
-			if v.IssuedAt >= a.stored.IssuedAt { // an older version is not drift: that server is only behind
+			if !a.isBehind(v) { // an older version is not drift
 				r.NoteDrift(k.Profile, applied, found)
 			}
 		}

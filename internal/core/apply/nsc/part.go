@@ -82,7 +82,7 @@ func (p *part) differences(a, b version) ([]string, error) {
 	return from.Diff(to), nil
 }
 
-// signInto puts the part into an account, and signs the result with a date later than last.
+// signInto puts the part into an account, and signs the result.
 func (p *part) signInto(base version, key nkeys.KeyPair, at keydir.Date) (version, error) {
 	doc, body, err := p.outside(base)
 	if err != nil {

@@ -87,9 +87,9 @@ func (r *rollout) nextDate(a *account, now time.Time) keydir.Date {
 	return keydir.NextDate(r.servers.Roll().Attendance(), now, a.stored.token, a.onServers())
 }
 
-// tooLate reports whether a version that the servers lack would overtake the changes of their majority.
-func (r *rollout) tooLate(a *account, v version) bool {
-	return len(r.lacking(a)) > 0 && keydir.Overtakes(r.servers.Roll().Attendance(), v.token, a.onServers())
+// misdated reports whether a version that a server lacks needs another date.
+func (r *rollout) misdated(a *account, v version) bool {
+	return len(r.lacking(a)) > 0 && keydir.Misdated(r.servers.Roll().Attendance(), v.token, a.onServers())
 }
 
 // proveInForce adds to the plan the servers that enforce the new version of every account, and fails if any server does not.

@@ -76,7 +76,7 @@ func (r *rollout) signAccounts() error {
 	r.markRevision()
 	for _, a := range r.accounts {
 		overtakes := func(v version) bool { return v.IssuedAt >= a.stored.IssuedAt && !a.part.same(v, a.next) }
-		if !a.marked && !r.tooLate(a, a.stored) && !slices.ContainsFunc(a.versions(), overtakes) {
+		if !a.marked && !r.misdated(a, a.stored) && !slices.ContainsFunc(a.versions(), overtakes) {
 			continue
 		}
 		key, err := r.store.key(r.operatorKey(a))
@@ -103,7 +103,7 @@ func (r *rollout) takeSigned() error {
 	}
 	wanted, why := change{Schema: changeSchema}, ""
 	for _, a := range r.accounts {
-		if a.changes || r.tooLate(a, a.stored) {
+		if a.changes || r.misdated(a, a.stored) {
 			earliest := r.nextDate(a, time.Time{})
 			wanted.Accounts = append(wanted.Accounts, accountChange{Base: a.stored.token, Part: a.part, After: earliest.Unix() - 1,
 				Provisional: r.servers.Roll().Attendance() == census.Minority, Names: names})
@@ -135,8 +135,8 @@ func (r *rollout) take(a *account, returned change) string {
 			return "the file was signed with a key that may not sign accounts of operator " + r.operator.Name
 		case !a.part.same(signed, a.next):
 			return "the signed file does not match this plan, so a new one must be signed"
-		case r.tooLate(a, signed):
-			return "the signed file could undo revocations on the servers that have not answered, so a new one must be signed"
+		case r.misdated(a, signed):
+			return "the date of the signed file does not suit the servers that answer now, so a new one must be signed"
 		default:
 			a.next = signed
 			return ""

@@ -75,7 +75,7 @@ type readerFile struct {
 	server  *Server
 	text    []byte
 	due     time.Time
-	account string // the id of the account's JWT when text was signed
+	account string // the account's JWT when text was signed
 }
 
 // current returns the credential. It signs a new one after half the lifetime, or when the account has changed, as with a new signing key.
@@ -85,7 +85,7 @@ func (r *readerFile) current() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.config.Env.Now().Before(r.due) && account.Claims.ID == r.account {
+	if s.config.Env.Now().Before(r.due) && account.JWT == r.account {
 		return r.text, nil
 	}
 	cred, err := s.space.Sign(s.life, servicehandle.Duty{Profile: readerProfile})
@@ -95,7 +95,7 @@ func (r *readerFile) current() ([]byte, error) {
 	if r.text, err = cred.Creds(); err != nil {
 		return nil, err
 	}
-	r.due, r.account = time.Unix((cred.IssuedAt+cred.Expires)/2, 0), account.Claims.ID
+	r.due, r.account = time.Unix((cred.IssuedAt+cred.Expires)/2, 0), account.JWT
 	err = fs.ErrNotExist
 	for attempt := 0; attempt < 3 && errors.Is(err, fs.ErrNotExist); attempt++ { // retry: a process that locks the directory removes temporary files
 		err = files.Replace(s.path(calloutkeys.ReaderFile), r.text)

@@ -42,6 +42,7 @@ var enforced = changeSuite{Name: "1 enforced", Checks: []changeCheck{
 	{Name: "leaver beside a limit", Run: leaver(3, limit("max_msgs", 1)), NotApplicable: listsNoUsers},
 	{Name: "leaver beside a backlog", Run: leaver(3, removeReader), NotApplicable: listsNoUsers},
 	{Name: "removals on both sides of a split", Run: bothSidesRemove, NotApplicable: listsNoUsers},
+	{Name: "one copy on both sides of a split", Run: oneCopyOnBothSides, NotApplicable: guarantee.On("its users are in no JWT", onContract, onConf)},
 }}
 
 func changedGrants(t *guarantee.T, s *site) {

@@ -101,3 +101,40 @@ func bothSidesRemove(t *guarantee.T, s *site) {
 	}
 	ann.control("news")
 }
+
+// One checkout widens a grant on the majority, and goes on with the minority. Its JWT is then dated before the majority's.
+func oneCopyOnBothSides(t *guarantee.T, s *site) {
+	s.streams = nil
+	removeReader(s)
+	till := s.profiles["till"]
+	till.users = []string{"ann", "bob", "cy"}
+	s.deploy()
+	all := s.moveToCluster()
+	s.job().want(0)
+	bob := s.login("till.bob").control("news")
+	cy := s.login("till.cy").control("news")
+
+	all[:1].stop()
+	all[1:].awaitReady(s)
+	s.server = all[1].Server.Server
+	port := s.port
+	s.port = all[1].Options().Port
+	till.users = []string{"ann", "cy"}
+	till.publish = append(till.publish, "offers")
+	s.changeOn("2").want(0)
+
+	all[1:].stop()
+	all[:1].start(s)
+	s.port = port
+	till.users = []string{"ann"}
+	till.publish = append(till.publish, "prices")
+	s.removeOnMinority(t, cy)
+
+	all[1:].start(s)
+	all.awaitReady(s)
+	s.change("--servers", "3").want(0)
+	if all.admit(bob) || all.admit(cy) {
+		t.Violated("after the repeated run a removed user logs in")
+	}
+	s.login("till").control("prices")
+}
