@@ -16,6 +16,10 @@ import (
 // provisionalID begins the jti of a JWT with the minority's date. Servers only compare one jti with another.
 const provisionalID = "PROVISIONAL"
 
+// UndoneHint begins the hint for a copy whose provisional JWT has lost against another copy's.
+const UndoneHint = "what this copy changed on a minority of the servers is undone, so the users that it removed can log in again: " +
+	"to repeat those changes, "
+
 // Date is the issue time of an account JWT.
 type Date struct {
 	time.Time

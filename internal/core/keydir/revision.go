@@ -80,8 +80,12 @@ func (d *Dir) CheckCurrent(a *Account, serverJWTs []string) error {
 			continue
 		}
 		if c, err := d.decodeAccount(token); err == nil && c.Subject == a.Public {
+			undone := ""
+			if IsProvisional(a.JWT) {
+				undone = UndoneHint
+			}
 			return exit.Refused(fmt.Errorf("%w: another copy of it has changed account %s on the servers", ErrSuperseded, a.Name),
-				"use that copy; if it is lost, run cotalctl provision space "+a.Space+" --adopt with the same --dir and --server")
+				undone+"use that copy; if it is lost, run cotalctl provision space "+a.Space+" --adopt with the same --dir and --server")
 		}
 	}
 	return nil

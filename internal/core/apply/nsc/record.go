@@ -30,7 +30,8 @@ type record struct {
 	Servers    census.Memory       `json:"servers,omitzero"`
 	FormerTags map[string][]string `json:"former_tags,omitempty"` // see [jwtplan.Planner]
 	Revision   revision            `json:"revision,omitzero"`
-	Gaps       map[string]gap      `json:"gaps,omitempty"` // by profile
+	Earlier    []revision          `json:"earlier_revisions,omitempty"` // those before it that this store has made, the oldest first
+	Gaps       map[string]gap      `json:"gaps,omitempty"`              // by profile
 	keydir.Roster
 }
 

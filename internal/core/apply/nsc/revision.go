@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 )
 
@@ -52,27 +53,40 @@ func (r *rollout) planRevision() error {
 	}
 	own := r.rec.Revision
 	dropped := own == revision{} // by version 1.0
-	var newest revision
+	var newest, rival revision
 	for _, a := range r.accounts {
 		if stored := a.part.revisionIn(a.stored); dropped && stored.Number > own.Number {
 			own = stored
 		}
 		for _, v := range a.versions() {
-			if rev := a.part.revisionIn(v); rev.Number >= newest.Number {
+			rev := a.part.revisionIn(v)
+			if rev.Number >= newest.Number {
 				newest = rev
+			}
+			if r.rec.skipped(rev) {
+				rival = rev
 			}
 		}
 	}
 	next := revision{Number: max(own.Number, newest.Number) + 1, Policy: text}
 	missed := newest != own && newest.Number >= max(own.Number, 1)
-	if missed && newest.Policy != next.Policy && !r.Req.Replace && !r.Req.Checking {
+	if missed {
+		rival = newest
+	}
+	missed = rival != revision{}
+	if missed && rival.Policy != next.Policy && !r.Req.Replace && !r.Req.Checking {
+		undone := ""
+		if slices.ContainsFunc(r.accounts, func(a *account) bool { return keydir.IsProvisional(a.stored.token) }) {
+			undone = keydir.UndoneHint
+		}
 		return exit.Refused(fmt.Errorf("this store %w: another copy of it has applied another version of policy %s; nothing was changed",
-			target.ErrOutdated, r.state.Policy), "use that copy; if it is lost, apply your current policy with --replace")
+			target.ErrOutdated, r.state.Policy), undone+"use that copy; if it is lost, apply your current policy with --replace")
 	}
 	r.rec.Revision = own
 	if missed && !r.Req.Checking {
 		r.beginGap()
 		r.rec.Revision = newest
+		r.rec.Earlier = nil
 		r.Plan().Warn(apply.Change, apply.KindPolicy, r.state.Policy, "another copy of the store has applied it since, and the credentials that it "+
 			"has issued may stay valid: see cotalctl explain reference/targets#after-restoring-a-backup")
 	}
@@ -98,9 +112,20 @@ func (r *rollout) markRevision() {
 func (r *rollout) recordRevision() {
 	for _, a := range r.accounts {
 		if rev := a.part.revisionIn(a.next); rev.Number > r.rec.Revision.Number {
+			earlier := append(r.rec.Earlier, r.rec.Revision)
+			r.rec.Earlier = earlier[max(0, len(earlier)-maxEarlier):]
 			r.rec.Revision = rev
 		}
 	}
+}
+
+// maxEarlier is how many runs a minority can be ahead of the majority before its store forgets where they parted.
+const maxEarlier = 32
+
+// skipped reports whether another copy has made a revision while this store went on, as on the other side of a split.
+func (rec *record) skipped(rev revision) bool {
+	inRange := len(rec.Earlier) > 0 && rec.Earlier[0].Number < rev.Number && rev.Number < rec.Revision.Number
+	return inRange && !slices.Contains(rec.Earlier, rev)
 }
 
 // gap says that a profile may have credentials from another copy of the store, which are not on record.

@@ -93,6 +93,11 @@ func bothSidesRemove(t *guarantee.T, s *site) {
 	all[1:].start(s)
 	all.awaitReady(s)
 	natstest.Until(t, "all servers to refuse bob", func() bool { return !all.admit(bob) })
+	if s.checkout == standby { // its policy still lists Bob
+		if repeated := s.change("--servers", "3"); repeated.code != 3 || !repeated.names("is undone") {
+			t.Violated("the minority's copy exits with %d, want 3 and that its changes are undone", repeated.code)
+		}
+	}
 	s.checkout = main
 	till.users = []string{"ann"}
 	s.change("--servers", "3").want(0)
