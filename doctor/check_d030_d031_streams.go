@@ -28,14 +28,25 @@ func judgeStreams(j *judging) []Result {
 			if j.expect.Shape.Unmanaged(h.account, d.Name) {
 				r.Hint = "it is declared with manage: false, so its owner has to create it"
 			}
-			if h.unseen.why != "" {
-				r.Status, r.Got, r.Hint = Skip, h.unseen.why, h.unseen.hint
+			if unseen := cmp.Or(h.unseen, j.withoutLeader()); unseen.why != "" {
+				r.Status = Skip
+				r.Got = unseen.why
+				r.Hint = unseen.hint
 			}
 			f.rows = append(f.rows, r)
 		}
 		f.got = textfmt.Count(len(declared), "stream") + " present"
 		return f
 	})
+}
+
+// withoutLeader returns a reason if servers of a cluster know no leader. Their peers may then have streams of which they know nothing.
+func (j *judging) withoutLeader() skipReason {
+	alone := func(m *member) bool { return m.varz != nil && m.varz.meta() != nil && m.varz.meta().Leader == "" }
+	if slices.ContainsFunc(j.view.members, alone) {
+		return skipReason{"JetStream has no leader, and a server that has not answered may have it", "see " + idLeader}
+	}
+	return skipReason{}
 }
 
 // judgeSettings (D031) compares a stream's configuration on its leader with the declaration, and on each replica with the leader's. Disabled

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/census"
@@ -60,7 +61,7 @@ func judgeReplicas(j *judging) []Result {
 		}
 		if len(doubted) > 0 {
 			f.rows = append(f.rows, Result{Object: labeled("account", h.account), Status: Pass, Want: "messages that outlive their server",
-				Got:  "one replica, and no message from before its server started: " + list(doubted, maxPlaces),
+				Got:  "one replica, and no message from before a server started: " + list(doubted, maxPlaces),
 				Hint: hintRestarted})
 		}
 		if len(away) > 0 {
@@ -73,24 +74,28 @@ func judgeReplicas(j *judging) []Result {
 	})
 }
 
-const hintRestarted = "if that server has lost its store, the cluster has started such a stream again, empty: " +
+const hintRestarted = "if its server was lost or wiped, the cluster has started such a stream again, empty: " +
 	"restore a backup if messages are missing, and give the stream three replicas"
 
-// mayHaveRestarted reports whether nothing shows that the only copy of a stream in a cluster has outlived its server's last start. A
-// cluster replaces a lost copy by an empty one with the same date, and no server keeps a trace of that.
+// mayHaveRestarted reports whether nothing shows that the only copy of a stream has outlived the last start of a server in its cluster,
+// which may have been a replacement. A cluster replaces a lost copy by an empty one with the same date, and keeps no trace of that.
 func (j *judging) mayHaveRestarted(s *seenStream) bool {
 	if len(s.copies) != 1 {
 		return false
 	}
 	only := s.copies[0]
-	at := slices.IndexFunc(j.view.members, func(m *member) bool { return m.Name == only.server && m.varz != nil })
+	holder := slice.Find(j.view.members, func(m *member) bool { return m.Name == only.server })
 	lasting := only.Config["storage"] != "memory" && resources.Number(only.Config["num_replicas"]) <= 1
-	if at < 0 || !lasting || only.Created.IsZero() {
+	if holder == nil || !lasting || only.Created.IsZero() {
 		return false
 	}
-	started := j.view.members[at].varz.Start
-	hasOlder := only.Messages > 0 && only.Oldest.Before(started)
-	return only.Created.Before(started) && !hasOlder
+	return slices.ContainsFunc(j.view.members, func(m *member) bool {
+		if m.varz == nil || m.Cluster != holder.Cluster {
+			return false
+		}
+		hasOlder := only.Messages > 0 && only.Oldest.Before(m.varz.Start)
+		return only.Created.Before(m.varz.Start) && !hasOlder
+	})
 }
 
 func (j *judging) hintReplicas(h *seenAccount, s *seenStream, state groupState) string {

@@ -1,6 +1,7 @@
 package spacedir
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -52,7 +53,8 @@ func (r *Rollout) noteAccount(acc space.AccountState) {
 	if acc.NotPushed && len(otherDiffs) > 0 {
 		r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(otherDiffs))
 	} else if needsWrite && !r.plan.Pending() { // no other line of the plan explains the change
-		r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(acc.Action(r.space.Loaded).Diff))
+		r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+
+			cmp.Or(apply.Names(acc.Action(r.space.Loaded).Diff), "a server lacks the directory's version"))
 	}
 	// acc.Kept has a line for each claim that another program added.
 	if slices.ContainsFunc(acc.Kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {

@@ -45,6 +45,7 @@ var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
 	{Name: "vanished store: wiped with the accounts", Run: lostForGood(wipeDisk)},
 	{Name: "vanished store: begun again", Run: begunAgain},
 	{Name: "vanished store: only replica", Run: onlyReplicaLost},
+	{Name: "vanished store: wiped server starts first", Run: wipedServerStartsFirst},
 	{Name: "vanished store: in memory", Run: lostFromMemory},
 	{Name: "vanished store: never made", Run: firstRunAfterOffline},
 	{Name: "vanished store: in the directory", Run: leavesOwnStore, NotApplicable: guarantee.On("it has no store of its own", onState, onConf, onNsc)},

@@ -113,7 +113,7 @@ func begunAgain(t *guarantee.T, s *site) {
 
 // No record has the sequence that the stream had reached, so only the doctor can speak of it.
 func onlyReplicaLost(t *guarantee.T, s *site) {
-	doubt := regexp.MustCompile(`no message from before its server started: .*ORDERS`)
+	doubt := regexp.MustCompile(`no message from before a server started: .*ORDERS`)
 	if _, byFlag := s.path.(contractPath); !byFlag {
 		s.streams["ORDERS"]["replicas"] = 1
 	}
@@ -135,6 +135,20 @@ func onlyReplicaLost(t *guarantee.T, s *site) {
 	}
 	if !doubt.MatchString(restart(holder.wipe).stdout) {
 		t.Violated("the doctor does not name the stream that has begun again")
+	}
+}
+
+// The others have the messages, and are only stopped.
+func wipedServerStartsFirst(t *guarantee.T, s *site) {
+	s.deploy()
+	all := s.moveToCluster()
+	s.job("--force").want(0)
+	all.stop()
+	all[0].wipe(s)
+	all[:1].start(s)
+	report := s.run([]string{"doctor", "--timeout", "1s"}, s.path.doctor(s)).want(3)
+	if report.names("its messages are lost") {
+		t.Violated("the doctor calls messages lost that the other servers have")
 	}
 }
 
