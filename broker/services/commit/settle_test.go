@@ -50,6 +50,7 @@ func with(step ep.Settle, change func(*ep.Settle)) ep.Settle { change(&step); re
 
 func testForeign(t *testing.T, w *world) {
 	other, settle := newWorld(t, w.Space), w.settler(w.creds)
+	w.renew()
 	goal, job, note := w.submit("coach", nil, targetOf(w)), w.submit("job", 1), w.submit("note", 1)
 	good := with(w.step(ep.StepFinish, goal.ID), func(s *ep.Settle) { s.State, s.Data = ep.GoalSucceeded, []byte("1") })
 	theirs := other.step(ep.StepFinish, other.submit("note", 1).ID)

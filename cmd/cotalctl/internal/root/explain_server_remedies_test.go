@@ -234,7 +234,8 @@ func leafRemedies(hub, leaf *rig.ForeignServer, leafPort string) []answerRemedy 
 			_, err := natstest.Must(jetstream.NewWithDomain(leaf.Dial(""), v[0]))(t).Stream(rig.Bounded(t), "CENTRAL")
 			return err
 		}},
-		{"origin never heard", `Stream (\w+) has never heard from its origin \S+\ndo +Check the origin's name`, copied, func(v []string) error {
+		// The server reports the mirror's error only between its attempts, and then D066 comes first.
+		{"origin never heard", `Stream (\w+) has never heard from its origin \S+\n.*?do +Check the origin's name`, copied, func(v []string) error {
 			hub.Stream("", jetstream.StreamConfig{Name: "PLACES"})
 			natstest.OK(t, requests(hub, "", "PLACES", "")())
 			natstest.OK(t, leaf.JS("").DeleteStream(t.Context(), v[0])) // it is empty, and a mirror's origin cannot be changed

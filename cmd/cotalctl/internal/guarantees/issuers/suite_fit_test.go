@@ -243,7 +243,6 @@ func rowAgainstInvariant(t *guarantee.T, h harness) {
 	if h.apply().code != 0 {
 		return
 	}
-	h.restartIssuer()
 	h.wantLoginOrNotice(t, alice, "invariant")
 }
 
