@@ -32,7 +32,7 @@ func (d *Dir) checkNotBlocked(a *Account, serverJWTs []string) error {
 	if !slices.ContainsFunc(serverJWTs, isUnknownBlock) {
 		return nil
 	}
-	signed := serverJWTs
+	signed := d.Signed(a.Public, serverJWTs)
 	if len(signed) == 0 || !isUnknownBlock(slices.MaxFunc(signed, oldestFirst)) { // a server may have missed the JWT that opened the account
 		return nil
 	}
