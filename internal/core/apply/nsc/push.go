@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
+	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
 // serverVersions asks each server which version of an account it enforces.
@@ -87,9 +88,12 @@ func (r *rollout) nextDate(a *account, now time.Time) keydir.Date {
 	return keydir.NextDate(r.servers.Roll().Attendance(), now, a.stored.token, a.onServers())
 }
 
-// misdated reports whether a version that a server lacks needs another date.
+// misdated reports whether a JWT that is about to be pushed must be signed again because of a split. Without a split its iat decides
+// nothing, and a new signature may need the offline operator key.
 func (r *rollout) misdated(a *account, v version) bool {
-	return len(r.lacking(a)) > 0 && keydir.Misdated(r.servers.Roll().Attendance(), v.token, a.onServers())
+	attendance := r.servers.Roll().Attendance()
+	split := attendance != census.Everybody || keydir.IsProvisional(v.token)
+	return split && len(r.lacking(a)) > 0 && keydir.Misdated(attendance, v.token, a.onServers())
 }
 
 // proveInForce adds to the plan the servers that enforce the new version of every account, and fails if any server does not.

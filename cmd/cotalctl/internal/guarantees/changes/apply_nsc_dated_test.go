@@ -4,15 +4,19 @@ package changes
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
+	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
@@ -55,4 +59,20 @@ func connectAsNewUser(t *testing.T, url string, account nkeys.KeyPair) *nats.Con
 	nc := natstest.Must(natstest.Dial(url, nats.UserJWTAndSeed(token, string(natstest.Must(key.Seed())(t)))))(t)
 	t.Cleanup(nc.Close)
 	return nc
+}
+
+// The store's JWT is older than the edit that it undoes. With every server there, that push has never needed the operator's key.
+func TestNscRepairsAServerWithoutTheKey(t *testing.T) {
+	t.Parallel()
+	s := rig.NewNscSite(t)
+	s.Apply(0, nscWeb, "--yes")
+	key := s.UserClaims("web.alice").Issuer
+	claims := s.Claims()
+	claims.SigningKeys[key].(*jwt.UserScope).Template.Pub.Allow.Add("extra")
+	var doc keydir.Document
+	s.Check(keydir.Payload(natstest.Must(claims.Encode(s.Key(s.OperatorSeed)))(t), &doc))
+	s.Push(natstest.Must(accounts.Sign(doc, s.Key(s.OperatorSeed), time.Now(), s.Claims().IssuedAt))(t))
+	s.Check(os.Remove(s.OperatorSeed))
+	s.Apply(0, nscWeb, "--yes")
+	s.Apply(0, nscWeb, "--plan")
 }
