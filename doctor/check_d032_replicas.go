@@ -77,8 +77,8 @@ func judgeReplicas(j *judging) []Result {
 const hintRestarted = "if its server was lost or wiped, the cluster has started such a stream again, empty: " +
 	"restore a backup if messages are missing, and give the stream three replicas"
 
-// mayHaveRestarted reports whether nothing shows that the only copy of a stream has outlived the last start of a server in its cluster,
-// which may have been a replacement. A cluster replaces a lost copy by an empty one with the same date, and keeps no trace of that.
+// mayHaveRestarted reports whether a stream with one replica may have lost its messages. If its server is wiped or replaced, the cluster
+// creates it again, empty and with the old creation time. Only a message from before that server's start rules this out.
 func (j *judging) mayHaveRestarted(s *seenStream) bool {
 	if len(s.copies) != 1 {
 		return false

@@ -17,8 +17,8 @@ import (
 const provisionalID = "PROVISIONAL"
 
 // UndoneHint begins the hint for a copy whose provisional JWT has lost against another copy's.
-const UndoneHint = "what this copy changed on a minority of the servers is undone, so the users that it removed can log in again: " +
-	"to repeat those changes, "
+const UndoneHint = "what this copy changed on a minority of the servers is undone unless the other copy has taken it over, so the users that " +
+	"it removed may log in again: to repeat those changes, "
 
 // Date is the issue time of an account JWT.
 type Date struct {
@@ -41,7 +41,7 @@ func After(now time.Time, last int64) Date { return Date{Time: later(now, last)}
 // Provisional returns the minority's date, which is the second after last.
 func Provisional(last int64) Date { return Date{Time: time.Unix(last+1, 0), provisional: true} }
 
-// NextDate returns the date of the successor of an account's own JWT and of those of the servers that have answered.
+// NextDate returns the iat for the next JWT of an account. own is its stored JWT, and serverJWTs are those on the servers that have answered.
 func NextDate(attendance census.Attendance, now time.Time, own string, serverJWTs []string) Date {
 	var onServers, common int64
 	for _, token := range serverJWTs {
@@ -92,7 +92,7 @@ func IsProvisional(token string) bool { return isProvisional(standardClaims(toke
 
 func isProvisional(c jwt.ClaimsData) bool { return strings.HasPrefix(c.ID, provisionalID) }
 
-// standardClaims returns the zero value for a token that is no JWT.
+// standardClaims decodes iat, jti and sub without checking the signature. They are empty if the token cannot be decoded.
 func standardClaims(token string) (c jwt.ClaimsData) {
 	if Payload(token, &c) != nil {
 		return jwt.ClaimsData{}
