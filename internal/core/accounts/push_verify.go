@@ -338,7 +338,7 @@ func (c *pushRun) mergeAccount(a *keydir.Account) (token string, err error) {
 		}
 		token = merged.JWT
 		if c.Deleted(merged) { // only a different JWT brings the account back
-			if token, err = c.Dir.Redate(merged, seen, c.Now()); err != nil {
+			if token, err = keydir.Outdate(c.Dir, merged, seen, c.Now()); err != nil {
 				return err
 			}
 		}

@@ -91,7 +91,12 @@ func (w *Writer) PushRestoreAccount(ctx context.Context, a *keydir.Account, p ke
 
 // Sign signs an account that is kept in an nsc store. The JWT is dated now, but at least one second after last.
 func Sign(d keydir.Document, key nkeys.KeyPair, now time.Time, last int64) (string, error) {
-	return keydir.SealAccount(d, key, keydir.After(now, last))
+	return SignAt(d, key, keydir.After(now, last))
+}
+
+// SignAt is [Sign] with a given date.
+func SignAt(d keydir.Document, key nkeys.KeyPair, at keydir.Date) (string, error) {
+	return keydir.SealAccount(d, key, at)
 }
 
 // SwapKey adds one signing key to an account's JWT, removes another, and signs the JWT again. It keeps all other claims, even unknown ones.

@@ -162,11 +162,14 @@ func (d *Dir) Reopen(a *Account, serverJWTs []string, now time.Time) (string, er
 	if last < a.Claims.IssuedAt && !NeedsDate(d, a.JWT, serverJWTs) {
 		return a.JWT, nil
 	}
-	return d.Redate(a, serverJWTs, now)
+	return Outdate(d, a, serverJWTs, now)
 }
 
-// Redate signs an account's unchanged claims again with the next date, and stores the result.
-func (d *Dir) Redate(a *Account, serverJWTs []string, now time.Time) (string, error) {
+// Redate is [Outdate] for an account that no server has.
+func (d *Dir) Redate(a *Account, now time.Time) (string, error) { return Outdate(d, a, nil, now) }
+
+// Outdate signs an account's unchanged claims again with the date that replaces the servers' JWTs, and stores the result.
+func Outdate(d *Dir, a *Account, serverJWTs []string, now time.Time) (string, error) {
 	token, err := d.signAgain(a.JWT, d.nextDate(now, a.JWT, serverJWTs))
 	if err == nil {
 		err = d.writeMerged(a, a.nextState(nil))

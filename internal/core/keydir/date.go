@@ -7,7 +7,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/layout"
 )
 
 // When the two sides of a split meet again, all servers keep the account JWT with the latest date. So the second after the last common JWT
@@ -42,7 +42,7 @@ func After(now time.Time, last int64) Date { return Date{Time: later(now, last)}
 func Provisional(last int64) Date { return Date{Time: time.Unix(last+1, 0), provisional: true} }
 
 // NextDate returns the iat for the next JWT of an account. own is its stored JWT, and serverJWTs are those on the servers that have answered.
-func NextDate(attendance census.Attendance, now time.Time, own string, serverJWTs []string) Date {
+func NextDate(attendance layout.Attendance, now time.Time, own string, serverJWTs []string) Date {
 	var onServers, common int64
 	for _, token := range serverJWTs {
 		c := standardClaims(token)
@@ -54,11 +54,11 @@ func NextDate(attendance census.Attendance, now time.Time, own string, serverJWT
 	}
 	last := max(onServers, standardClaims(own).IssuedAt)
 	switch {
-	case attendance == census.Minority && onServers > 0:
+	case attendance == layout.FewServers && onServers > 0:
 		return Provisional(common)
-	case attendance == census.Minority:
+	case attendance == layout.FewServers:
 		return Provisional(last)
-	case attendance == census.Majority:
+	case attendance == layout.MostServers:
 		return After(now, last+1)
 	}
 	return After(now, last)
@@ -66,7 +66,7 @@ func NextDate(attendance census.Attendance, now time.Time, own string, serverJWT
 
 // Misdated reports whether a JWT must be signed again before it goes to some servers, even if its claims stay. It may have been signed
 // without them, or for the other side of a split.
-func Misdated(attendance census.Attendance, token string, serverJWTs []string) bool {
+func Misdated(attendance layout.Attendance, token string, serverJWTs []string) bool {
 	c := standardClaims(token)
 	var latest int64
 	for _, held := range serverJWTs {
@@ -79,9 +79,9 @@ func Misdated(attendance census.Attendance, token string, serverJWTs []string) b
 		return false
 	case c.IssuedAt < latest:
 		return true
-	case attendance == census.Minority:
+	case attendance == layout.FewServers:
 		return isNew && (c.IssuedAt != earliest || !isProvisional(c))
-	case attendance == census.Majority && isNew && c.IssuedAt < earliest:
+	case attendance == layout.MostServers && isNew && c.IssuedAt < earliest:
 		return true
 	}
 	return isProvisional(c)
@@ -101,11 +101,11 @@ func standardClaims(token string) (c jwt.ClaimsData) {
 }
 
 // SetAttendance tells a directory how many servers its run has reached.
-func SetAttendance(d *Dir, attendance census.Attendance) { d.attendance.Store(int32(attendance)) }
+func SetAttendance(d *Dir, attendance layout.Attendance) { d.attendance.Store(int32(attendance)) }
 
 // nextDate is [NextDate] for the directory's run.
 func (d *Dir) nextDate(now time.Time, own string, serverJWTs []string) Date {
-	return NextDate(census.Attendance(d.attendance.Load()), now, own, serverJWTs)
+	return NextDate(layout.Attendance(d.attendance.Load()), now, own, serverJWTs)
 }
 
 // NeedsDate is [Misdated] for a directory's run.
@@ -114,5 +114,5 @@ func NeedsDate(d *Dir, token string, serverJWTs []string) bool {
 		return false
 	}
 	signed := slices.DeleteFunc(d.Signed(standardClaims(token).Subject, serverJWTs), BlocksConnections)
-	return Misdated(census.Attendance(d.attendance.Load()), token, signed)
+	return Misdated(layout.Attendance(d.attendance.Load()), token, signed)
 }

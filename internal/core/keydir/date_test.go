@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/seeded"
-	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/layout"
 )
 
 // Whatever the clocks and the copies of the keys do, each JWT of the majority is later than all that the minority has got.
@@ -20,7 +20,7 @@ func TestMajorityKeepsTheLatestDate(t *testing.T) {
 	}
 	seeded.Check(t, func(t *rapid.T) {
 		clock := rapid.Map(rapid.Int64Range(1000, 1004), func(s int64) time.Time { return time.Unix(s, 0) })
-		sides := rapid.SampledFrom([]census.Attendance{census.Majority, census.Minority})
+		sides := rapid.SampledFrom([]layout.Attendance{layout.MostServers, layout.FewServers})
 		sign := func(at Date) string {
 			token, err := SealAccount(Document{"sub": "account"}, operator, at)
 			if err != nil {
@@ -29,13 +29,13 @@ func TestMajorityKeepsTheLatestDate(t *testing.T) {
 			return token
 		}
 		common := sign(After(time.Unix(1000, 0), 0))
-		held := map[census.Attendance]string{census.Majority: common, census.Minority: common}
+		held := map[layout.Attendance]string{layout.MostServers: common, layout.FewServers: common}
 		copies := slices.Repeat([]string{common}, 3)
 		own := func(t *rapid.T) *string { return &copies[rapid.IntRange(0, len(copies)-1).Draw(t, "copy")] }
 		t.Repeat(map[string]func(*rapid.T){
 			"offline": func(t *rapid.T) {
 				token := own(t)
-				*token = sign(NextDate(census.Everybody, clock.Draw(t, "now"), *token, nil))
+				*token = sign(NextDate(layout.AllServers, clock.Draw(t, "now"), *token, nil))
 			},
 			"change": func(t *rapid.T) {
 				token := own(t)
@@ -51,9 +51,9 @@ func TestMajorityKeepsTheLatestDate(t *testing.T) {
 				}
 			},
 			"": func(t *rapid.T) {
-				majority := standardClaims(held[census.Majority]).IssuedAt
-				minority := standardClaims(held[census.Minority]).IssuedAt
-				if held[census.Majority] != common && majority <= minority {
+				majority := standardClaims(held[layout.MostServers]).IssuedAt
+				minority := standardClaims(held[layout.FewServers]).IssuedAt
+				if held[layout.MostServers] != common && majority <= minority {
 					t.Fatalf("the majority's date is %d, and the minority's %d", majority, minority)
 				}
 			},

@@ -58,7 +58,7 @@ type Dir struct {
 	loaded         loadedJWTs
 	locked         atomic.Bool       // see Lock
 	accountsLocked atomic.Bool       // see LockAccounts
-	attendance     atomic.Int32      // a census.Attendance
+	attendance     atomic.Int32      // a layout.Attendance
 	listed         *files.Paths      // set while accountsLocked, so that a folder is listed once for all new accounts
 	extraPublish   map[string]string // by credential file, a subject that its next renewal must allow; see Widen
 	admittedUser   *jwt.UserClaims   // a system user whose signing key the next renewal adds; see Admit

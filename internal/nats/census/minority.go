@@ -14,31 +14,21 @@ import (
 // OnlyIfOff follows each hint that offers to go on without some servers.
 const OnlyIfOff = "go on without a server only if it is off: if it is just cut off, a change on one side can undo a revocation on the other"
 
-// Attendance is the share of the known servers that have answered. Missing ones may be running, and take changes from another copy of the keys.
-type Attendance int
-
-// The shares.
-const (
-	Everybody Attendance = iota
-	Majority
-	Minority
-)
-
 // Attendance returns the share of the known servers that have answered.
-func (r Roll) Attendance() Attendance {
+func (r Roll) Attendance() layout.Attendance {
 	answered, known := r.count()
 	switch {
 	case answered >= known:
-		return Everybody
+		return layout.AllServers
 	case answered >= layout.Majority(known):
-		return Majority
+		return layout.MostServers
 	}
-	return Minority
+	return layout.FewServers
 }
 
 // Minority says how few of the known servers have answered, or returns "" if they are a majority.
 func (r Roll) Minority() string {
-	if r.Attendance() != Minority {
+	if r.Attendance() != layout.FewServers {
 		return ""
 	}
 	answered, known := r.count()

@@ -19,3 +19,13 @@ func CanSplit(votes []int) bool {
 	least := slices.Sorted(slices.Values(votes))
 	return len(least) > 1 && least[0]+least[1] <= len(least)
 }
+
+// Attendance is the share of the known servers that have answered. Missing ones may be running, and take changes from another copy of the keys.
+type Attendance int
+
+// The shares.
+const (
+	AllServers Attendance = iota
+	MostServers
+	FewServers // no majority
+)

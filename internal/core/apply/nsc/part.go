@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/accounts"
 	"github.com/cotalctl/cotalctl/internal/core/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 )
@@ -110,7 +111,7 @@ func (p *part) signInto(base version, key nkeys.KeyPair, at keydir.Date) (versio
 	if body["revocations"] = revoked; len(revoked) == 0 {
 		delete(body, "revocations")
 	}
-	token, err := keydir.SealAccount(doc, key, at)
+	token, err := accounts.SignAt(doc, key, at)
 	if err != nil {
 		return version{}, err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
-	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/layout"
 )
 
 // serverVersions asks each server which version of an account it enforces.
@@ -92,7 +92,7 @@ func (r *rollout) nextDate(a *account, now time.Time) keydir.Date {
 // nothing, and a new signature may need the offline operator key.
 func (r *rollout) misdated(a *account, v version) bool {
 	attendance := r.servers.Roll().Attendance()
-	split := attendance != census.Everybody || keydir.IsProvisional(v.token)
+	split := attendance != layout.AllServers || keydir.IsProvisional(v.token)
 	return split && len(r.lacking(a)) > 0 && keydir.Misdated(attendance, v.token, a.onServers())
 }
 
@@ -190,7 +190,7 @@ func (r *rollout) pushRevocations(a *account) error {
 		return err
 	}
 	defer key.Wipe()
-	token, err := keydir.SealAccount(doc, key, r.nextDate(a, r.Req.Now()))
+	token, err := accounts.SignAt(doc, key, r.nextDate(a, r.Req.Now()))
 	for _, l := range r.servers.Links() {
 		if err == nil {
 			err = l.Push(r.Req.Context, token)

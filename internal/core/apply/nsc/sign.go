@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/signer"
-	"github.com/cotalctl/cotalctl/internal/nats/census"
+	"github.com/cotalctl/cotalctl/internal/nats/layout"
 )
 
 const (
@@ -106,7 +106,7 @@ func (r *rollout) takeSigned() error {
 		if a.changes || r.misdated(a, a.stored) {
 			earliest := r.nextDate(a, time.Time{})
 			wanted.Accounts = append(wanted.Accounts, accountChange{Base: a.stored.token, Part: a.part, After: earliest.Unix() - 1,
-				Provisional: r.servers.Roll().Attendance() == census.Minority, Names: names})
+				Provisional: r.servers.Roll().Attendance() == layout.FewServers, Names: names})
 			why = cmp.Or(why, r.take(a, returned))
 		}
 	}

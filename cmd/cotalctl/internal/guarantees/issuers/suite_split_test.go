@@ -57,7 +57,7 @@ func (h harness) dateAhead(holders []*node) {
 	unlock := natstest.Must(keys.Lock(h.t.Context()))(h.t)
 	defer unlock()
 	account := natstest.Must(keys.Account("shop", ""))(h.t)
-	token := natstest.Must(keys.Redate(account, nil, time.Now().Add(10*time.Minute)))(h.t)
+	token := natstest.Must(keys.Redate(account, time.Now().Add(10*time.Minute)))(h.t)
 	for _, n := range holders {
 		natstest.OK(h.t, n.AccountResolver().Store(account.Public, token))
 	}
