@@ -53,8 +53,8 @@ func (j *judging) earliestClock() (now time.Time) {
 	return now
 }
 
-// Disagrees reports whether the servers differ about JetStream's meta group or the messages of a stream. They may do so for some seconds
-// after a change.
+// Disagrees reports whether the servers differ about JetStream's meta group or the messages of a stream, or whether that group is
+// still settling. Both can last some seconds after a change.
 func (s *Snapshot) Disagrees() bool {
 	j := &judging{snap: s, view: newView(s)}
 	accounts := slices.Clone(j.stores())
@@ -70,5 +70,5 @@ func (s *Snapshot) Disagrees() bool {
 			}
 		}
 	}
-	return j.view.census.Disagreement() != ""
+	return j.view.census.Disagreement() != "" || j.view.census.Settling()
 }

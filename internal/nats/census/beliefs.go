@@ -26,15 +26,8 @@ const AgreeTime = 10 * time.Second
 // Disagreement says how servers that share a meta group differ about it, or returns "". A server without a leader has only guessed the
 // group's size, and does not count.
 func (c *Census) Disagreement() string {
-	led := slice.Filter(c.Servers, func(s *Server) bool { return s.Group != nil && s.Group.Leader != "" })
-	groups := slice.Group(led, func(s *Server) string {
-		if c.Far(s) { // a cluster of leaf nodes can have a group of its own
-			return s.Group.Domain + " " + s.Cluster
-		}
-		return s.Group.Domain
-	})
-	for _, servers := range sorted.Values(groups) {
-		views := slice.Group(servers, func(s *Server) string { return fmt.Sprintf("%d servers, led by %s", s.Group.Size, s.Group.Leader) })
+	for _, servers := range c.metaGroups() {
+		views := slice.Group(slice.Filter(servers, hasLeader), func(s *Server) string { return fmt.Sprintf("%d servers, led by %s", s.Group.Size, s.Group.Leader) })
 		var said []string
 		for _, view := range sorted.Keys(views) {
 			said = append(said, "on "+textfmt.Some(sorted.Set(sorted.Values(Names(views[view]))), mostNamed)+" JetStream has "+view)
@@ -45,6 +38,28 @@ func (c *Census) Disagreement() string {
 	}
 	return ""
 }
+
+// Settling reports whether a meta group is changing, so that a disagreement may be hidden for the moment. Only some of its servers have a
+// leader then, or the leader counts fewer than follow it. Two groups that have met pass through both states.
+func (c *Census) Settling() bool {
+	return slices.ContainsFunc(c.metaGroups(), func(servers []*Server) bool {
+		led := slice.Filter(servers, hasLeader)
+		return len(led) > 0 && (len(led) < len(servers) || led[0].Group.Size < len(led))
+	})
+}
+
+// metaGroups returns the servers that should share a meta group.
+func (c *Census) metaGroups() [][]*Server {
+	peers := slice.Filter(c.Servers, func(s *Server) bool { return s.Group != nil })
+	return sorted.Values(slice.Group(peers, func(s *Server) string {
+		if c.Far(s) { // a cluster of leaf nodes can have a group of its own
+			return s.Group.Domain + " " + s.Cluster
+		}
+		return s.Group.Domain
+	}))
+}
+
+func hasLeader(s *Server) bool { return s.Group.Leader != "" }
 
 // SaveOrphans says what to do about streams that a server has, and that its cluster does not know.
 const SaveOrphans = "to keep the messages, stop that server now, and copy its store: see cotalctl explain cluster#from-one-server-to-three"
@@ -89,6 +104,8 @@ type Beliefs struct {
 	Disagreement string                 // see [Census.Disagreement]
 	Holders      map[[2]string][]string // the servers that have a copy, by account and stream
 	Diverged     map[[2]string]string   // see [Divergence]; by the same keys
+
+	settling bool // see [Census.Settling]
 }
 
 // Comparison says what to ask the servers behind a connection of the system account.
@@ -98,12 +115,12 @@ type Comparison struct {
 	Accounts map[string]string // the keys of those whose streams are compared, by the names that the result uses
 }
 
-// Compare asks the servers about the meta group and the streams. It asks again for up to wait, while they differ or one is silent.
+// Compare asks the servers about the meta group and the streams. It asks again for up to wait, while they differ, settle or are silent.
 func (c Comparison) Compare(ctx context.Context, wait time.Duration) (Beliefs, error) {
 	const pause = 500 * time.Millisecond
 	for until := time.Now().Add(wait); ; {
 		b, err := c.once(ctx)
-		agree := err == nil && b.Disagreement == "" && len(b.Diverged) == 0
+		agree := err == nil && b.Disagreement == "" && len(b.Diverged) == 0 && !b.settling
 		if agree || time.Now().After(until) || retry.Sleep(ctx, pause) != nil {
 			return b, cmp.Or(ctx.Err(), err)
 		}
@@ -123,6 +140,7 @@ func (c Comparison) once(ctx context.Context) (b Beliefs, err error) {
 		}
 	}
 	b = Beliefs{Disagreement: taken.Disagreement(), Holders: map[[2]string][]string{}, Diverged: map[[2]string]string{}}
+	b.settling = taken.Settling()
 	for _, name := range sorted.Keys(c.Accounts) {
 		err := b.addStreams(ctx, taken, c.Conn, name, c.Accounts[name])
 		if err != nil && !errors.Is(err, whoami.ErrRefused) { // a login of the user's own may lack that

@@ -37,6 +37,22 @@ func TestDisagreement(t *testing.T) {
 	}
 }
 
+func TestSettling(t *testing.T) {
+	for name, c := range map[string]struct {
+		census *Census
+		want   bool
+	}{
+		"no JetStream":     {joined(mesh("c", "a b d")), false},
+		"sound cluster":    {joined(mesh("c", "a b d", ledBy("a", 3))), false},
+		"one is away":      {joined(mesh("c", "a b", ledBy("a", 3))), false},
+		"no leader":        {joined(mesh("c", "a b d", ledBy("", 3))), false},
+		"one lacks it":     {joined(mesh("c", "a b d", ledBy("a", 3), only("d", ledBy("", 3)))), true},
+		"one is uncounted": {joined(mesh("c", "a b d", ledBy("a", 2))), true},
+	} {
+		wantEqual(t, name, c.want, c.census.Settling())
+	}
+}
+
 func TestDivergence(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	old := now.Add(-time.Hour)

@@ -20,14 +20,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/census"
 )
 
-// withSystemLogin runs a test on the paths that can ask each server. Without the tag long, that is only the directory.
 func withSystemLogin(t *testing.T, test func(*site)) {
+	onPathsWithSystemLogin(t, func(t *testing.T, open func(*testing.T) *site) { test(open(t)) })
+}
+
+// onPathsWithSystemLogin runs a test on the paths that can ask each server. Without the tag long, that is only the directory.
+func onPathsWithSystemLogin(t *testing.T, test func(t *testing.T, open func(*testing.T) *site)) {
 	t.Parallel()
 	for _, path := range changePaths {
 		if path.Name == onDir || tier.Long && path.Name != onConf {
 			t.Run(path.Name, func(t *testing.T) {
 				t.Parallel()
-				test(path.Open(t))
+				test(t, path.Open)
 			})
 		}
 	}
@@ -109,36 +113,70 @@ gateway {name: %[1]s, listen: "127.0.0.1:%[5]d", gateways: [{name: %s, url: "nat
 	return all
 }
 
+// areOneGroup reports whether every server counts all of them.
+func (all members) areOneGroup(s *site) bool {
+	var sizes []int
+	for _, m := range all {
+		sizes = append(sizes, natstest.Must(m.Jsz(nil))(s).Meta.Size)
+	}
+	s.Logf("the sizes: %v", sizes)
+	return slices.Min(sizes) == len(all)
+}
+
+// A further election can merge the two groups, and a command then has nothing to refuse. The test begins again in that case.
 func TestTwoGroups(t *testing.T) {
-	const reason = "D076"
-	withSystemLogin(t, func(s *site) {
-		s.profiles["till"].users = []string{"ann", "bob"}
-		s.deploy()
-		ann := s.login("till")
-		bob := s.login("till.bob")
-		var restore []string
-		if _, backsUp := s.path.(dirPath); backsUp {
-			recipient := strings.TrimSpace(s.run([]string{"space", "key", "../backup.key"}).want(0).stdout)
-			s.run([]string{"space", "backup", "shop", "--to", "../backups", "--recipient", recipient}, s.path.target(), s.connection()).want(0)
-			restore = []string{"space", "restore", "shop", "--from", "../backups", "--identity", "../backup.key", "--yes"}
+	onPathsWithSystemLogin(t, func(t *testing.T, open func(*testing.T) *site) {
+		const mostTries = 5
+		merged := true
+		for try := 0; merged && try < mostTries; try++ {
+			t.Run(fmt.Sprint(try), func(t *testing.T) {
+				merged = false
+				merged = open(t).refusesTwoGroups()
+			})
 		}
-		all := s.moveToTwoGroups()
-		s.wait = census.AgreeTime + shortWait // such servers may never seem settled
-		s.wantFinding(3, "D076", doctor.Fail, "JetStream has")
-		bob.control("news")
-		s.profiles["till"].users = []string{"ann"}
-		s.wantRefusal(s.change("--force"), reason)
-		if _, listsNobody := s.path.(contractPath); !listsNobody && all.admit(bob) {
-			s.Error("the refusal has kept a removed user in")
-		}
-		ann.control("news")
-		if restore != nil {
-			s.wantRefusal(s.run(restore, s.path.target(), s.connection()), reason)
-		}
-		if made := all.streams(s); len(made) > 0 {
-			s.Errorf("got the streams %v, want none", made)
+		if merged {
+			t.Errorf("the groups have merged in each of %d tries", mostTries)
 		}
 	})
+}
+
+func (s *site) refusesTwoGroups() (merged bool) {
+	s.profiles["till"].users = []string{"ann", "bob"}
+	s.deploy()
+	ann := s.login("till")
+	bob := s.login("till.bob")
+	var restore []string
+	if _, backsUp := s.path.(dirPath); backsUp {
+		recipient := strings.TrimSpace(s.run([]string{"space", "key", "../backup.key"}).want(0).stdout)
+		s.run([]string{"space", "backup", "shop", "--to", "../backups", "--recipient", recipient}, s.path.target(), s.connection()).want(0)
+		restore = []string{"space", "restore", "shop", "--from", "../backups", "--identity", "../backup.key", "--yes"}
+	}
+	all := s.moveToTwoGroups()
+	s.wait = census.AgreeTime + shortWait // such servers may never seem settled
+	bob.control("news")
+	runs := []outcome{s.run([]string{"doctor", "--timeout", s.wait.String()}, s.path.doctor(s))}
+	s.profiles["till"].users = []string{"ann"}
+	runs = append(runs, s.change("--force"))
+	if restore != nil {
+		runs = append(runs, s.run(restore, s.path.target(), s.connection()))
+	}
+	if all.areOneGroup(s) {
+		return true
+	}
+	if !runs[0].names("FAIL D076") {
+		s.Error("D076 has not failed")
+	}
+	for _, run := range runs {
+		s.wantRefusal(run, "D076")
+	}
+	if _, listsNobody := s.path.(contractPath); !listsNobody && all.admit(bob) {
+		s.Error("the refusal has kept a removed user in")
+	}
+	ann.control("news")
+	if made := all.streams(s); len(made) > 0 {
+		s.Errorf("got the streams %v, want none", made)
+	}
+	return false
 }
 
 // This is the control of TestTwoGroups. TestReplicasThatDiffer has that for a single cluster.
