@@ -174,7 +174,7 @@ func TestSecretOutlivesKeys(t *testing.T) {
 		ann.Connected()
 		ben.Connected()
 		s.Say("@coder", text("direct"))
-		coder.hears("@coder sender: " + text("direct"))
+		coder.hearsAfterOutage("@coder sender: " + text("direct"))
 		s.Say("left", text("left"))
 		for _, to := range []string{"@ann", "stays", "joined.later"} {
 			s.Say(to, text(to))

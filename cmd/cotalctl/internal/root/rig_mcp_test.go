@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode"
@@ -138,7 +139,21 @@ func (h *mcpHost) read(n int) (lines []string) {
 // hears checks the next messages, without their ids.
 func (h *mcpHost) hears(want ...string) {
 	h.Helper()
-	lines := h.read(len(want))
+	h.wantLines(h.read(len(want)), want)
+}
+
+// hearsAfterOutage is hears, but passes over the warnings that a lost connection leaves in the inbox.
+func (h *mcpHost) hearsAfterOutage(want ...string) {
+	h.Helper()
+	var lines []string
+	for len(lines) < len(want) {
+		lines = append(lines, slices.DeleteFunc(h.read(1), func(line string) bool { return strings.HasPrefix(line, "warning: ") })...)
+	}
+	h.wantLines(lines, want)
+}
+
+func (h *mcpHost) wantLines(lines, want []string) {
+	h.Helper()
 	for i, line := range lines {
 		_, lines[i], _ = strings.Cut(line, `" `)
 	}
