@@ -116,6 +116,8 @@ soak-seeds:
 	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestWriters$$' -v -parallel 10 $(SEEDED)/writers \
 		-worlds 8 -drawn 40 -histories 25
 	$(GO) test -tags integration -timeout 6h -run '^TestSlips$$' $(SEEDED)/slips -seed $(SEED) -histories 500
+	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestLoginHistories$$' -parallel 12 \
+		./cmd/cotalctl/internal/guarantees/issuers -histories 1000
 
 soak-load:
 	GO="$(GO)" .ci/soak-load $(ROUNDS) $(INTEGRATION)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/nats-io/nkeys"
@@ -36,8 +35,8 @@ func (r *Rules) Decide(id *identity.Identity, conn Connection, now time.Time) (*
 	if err != nil {
 		return nil, err
 	}
-	if slices.Contains(r.Revoked, g.Name) {
-		return nil, &identity.Refusal{Reason: ByRule, Detail: "user " + g.Name + " is revoked", Hint: "to admit this user, remove the name under revoked"}
+	if err := r.checkRevoked(id, &g); err != nil {
+		return nil, err
 	}
 	if r.Barred != nil && r.Barred(id.Claims) {
 		return nil, &identity.Refusal{Reason: ByRule, Detail: "the credential of user " + g.Name + " is revoked"}

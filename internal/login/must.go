@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 )
 
 // Must is a stored row (an entry of a key-value bucket) that a rule requires at each login.
@@ -47,7 +48,7 @@ func (r Ref) String() string { return r.Key + " of " + r.Resource }
 // tags.
 const (
 	ruleTag = "login.rule:"
-	rowTag  = "login.row:"
+	rowTag  = issuer.EntryTag
 )
 
 // HeldTag marks a login whose key is held by a service instead of a client. That service checks the login again at each reconnect.

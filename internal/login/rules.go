@@ -38,6 +38,7 @@ type Rules struct {
 	Barred func(claims map[string]any) bool
 
 	origin   Origin
+	index    index
 	judges   judges
 	cache    cache
 	versions sync.Map // see VersionTag
@@ -130,6 +131,10 @@ func (r *Rules) Profiles() []string {
 type Origin struct {
 	Version issuer.Version
 	Logins  issuer.Logins
+	Revoked []issuer.Revocation // beside the names in [Rules.Revoked]
+
+	// Recorded returns rules that have the further revocations of the records. With anew, it looks at those again. It may be nil.
+	Recorded func(anew bool) *Rules
 }
 
 // OriginOf returns the origin of some rules. Only their loader changes it.

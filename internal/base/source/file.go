@@ -129,8 +129,11 @@ func (f *Files) wait(name string, open func() (io.ReadCloser, error), most int64
 
 // ReadFile reads a credential or other text of at most MaxBytes from a regular file, as UTF-8 without a byte order mark. It refuses a
 // device, pipe or directory without opening it: reading could block or never end, and the caller may need to read the file again.
-func ReadFile(path string) ([]byte, error) {
-	data, err := ReadFileUpTo(path, MaxBytes)
+func ReadFile(path string) ([]byte, error) { return ReadTextUpTo(path, MaxBytes) }
+
+// ReadTextUpTo is [ReadFile] with another limit.
+func ReadTextUpTo(path string, most int64) ([]byte, error) {
+	data, err := ReadFileUpTo(path, most)
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ import (
 // says whether a path wants a boolean, which selects the hint for an unquoted yes. On error ([Errors]) both maps are nil.
 func DecodeParams(file string, data []byte, isBool func(path string) bool) (map[string]any, map[string]problem.Pos, error) {
 	r := &Report{}
-	root := parse(r, file, data, true)
+	root := parse(r, file, data, MaxBytes, true)
 	if root.Given() && !root.IsMap() {
 		root.name = "file"
 		root.Wrong("a map of parameters")

@@ -23,12 +23,17 @@ const (
 
 // Parse reads data as one strict YAML document and returns its root. Errors go to r, with file as the file name. It returns the zero Node
 // if the document is unusable.
-func Parse(r *Report, file string, data []byte) Node { return parse(r, file, data, false) }
+func Parse(r *Report, file string, data []byte) Node { return parse(r, file, data, MaxBytes, false) }
+
+// ParseUpTo is [Parse] for a kind of file that has another limit than MaxBytes.
+func ParseUpTo(r *Report, file string, data []byte, most int) Node {
+	return parse(r, file, data, most, false)
+}
 
 // parse implements Parse. words means that the file has no free text, so invisible characters are refused anywhere in an unquoted value.
-func parse(r *Report, file string, data []byte, words bool) Node {
-	if len(data) > MaxBytes {
-		r.Add(Error{Pos: At(file, nil, 0), What: "file is too large", Got: fmt.Sprintf("%d bytes", len(data)), Want: fmt.Sprintf("at most %d", MaxBytes)})
+func parse(r *Report, file string, data []byte, most int, words bool) Node {
+	if len(data) > most {
+		r.Add(Error{Pos: At(file, nil, 0), What: "file is too large", Got: fmt.Sprintf("%d bytes", len(data)), Want: fmt.Sprintf("at most %d", most)})
 		return Node{}
 	}
 	text, notUTF8 := Text(file, data)

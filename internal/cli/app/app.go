@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
 	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
@@ -57,6 +58,8 @@ type Plane interface {
 	Ledger(a *App, dir, space string) access.Plane
 	// EnterHosts is a [space.EnterWithoutPlane].
 	EnterHosts(*space.Env, space.Request) error
+	// Logins is a [space.PlaneLogins].
+	Logins(c *contract.Contract, t *contract.Topology, space string) []byte
 	// Processes tells the doctor whether the plane and the processes around it work. It is a [doctorinput.PlaneCheck].
 	Processes(ctx context.Context, r *servicehandle.Resident, seen doctorinput.Seen, flags string) []doctor.Service
 	// CheckNotOwned returns an error if the plane owns the lifecycle that values identify, so that a command must not change it.
@@ -79,7 +82,7 @@ func (a *App) Env() *space.Env {
 	env := &space.Env{Context: a.Ctx, Now: a.Now, Rand: a.Rand, Notes: Escaped{a.Stderr}, Applied: a.progress, Stopping: a.BrokerStops}
 	space.UseAgent(env, a.Agent)
 	if a.Plane != nil {
-		space.UsePlane(env, a.Plane.EnterHosts)
+		space.UsePlane(env, a.Plane.EnterHosts, a.Plane.Logins)
 	}
 	return env
 }

@@ -14,10 +14,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/apply/target"
 	"github.com/cotalctl/cotalctl/internal/core/connect"
+	"github.com/cotalctl/cotalctl/internal/core/record"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/explain"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
+	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
 )
@@ -53,6 +56,8 @@ func (c *calloutExplainCmd) run(a *app.App) error {
 	if err != nil {
 		return err
 	}
+	records := loader.Records{At: target.State{Home: record.Home(c.Dir), Policy: rules.Space}}
+	records.AddTo(rules)
 	e, err := explain.Login(a.Ctx, rules, presented, c.User, a.Now())
 	if err != nil {
 		return err

@@ -8,8 +8,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/calloutsetup"
 	"github.com/cotalctl/cotalctl/internal/core/apply/rollout"
 	"github.com/cotalctl/cotalctl/internal/core/apply/spacedir"
@@ -18,6 +20,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir/calloutkeys"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/check"
+	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/tool/jobs"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -28,7 +32,7 @@ type calloutProvisionCmd struct {
 	Yes     bool   `short:"y" help:"Provision without asking."`
 	Out     string `default:"callout" help:"Directory for the keys of the service and the sentinel." placeholder:"DIR"`
 	Rotate  bool   `help:"Replace all keys of the service, after a leak or a loss. Clients keep their sentinel."`
-	Readmit bool   `help:"Confirm an edit of the logins file that may let a revoked person in again."`
+	Readmit bool   `help:"Lift the revocations that the logins file no longer lists, and confirm an edit that may let a revoked person in."`
 	flags.PlanFlags
 	flags.NSCFlags
 	Conf              string `group:"Other targets:" help:"Print what to add to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
@@ -63,8 +67,13 @@ func (c *calloutProvisionCmd) run(a *app.App) error {
 	plan, err := rollout.Callout{Options: c.Rollout(a, c.Yes, "provision?"), Target: into,
 		NoServer: func(plan *calloutsetup.Plan) string { return c.noServer(a.Work, plan) },
 		Extend:   func(plan *calloutsetup.Plan) (func() error, error) { return c.planReader(a, plan) }}.Run(req)
-	if home, has := into.(target.Target); has && plan != nil && (plan.Applied || !plan.Pending()) && !c.Plan {
-		err = cmp.Or(err, issuer.Remember(req.Request, target.State{Home: home.Home(), Policy: req.Space}, c.Logins, c.Readmit))
+	if home, has := into.(target.Target); has && plan != nil {
+		at := target.State{Home: home.Home(), Policy: req.Space}
+		if c.Plan && c.Readmit {
+			issuer.NoteReadmissions(req.Notes, at, login.OriginOf(c.rules).Logins)
+		} else if !c.Plan && (plan.Applied || !plan.Pending()) {
+			err = cmp.Or(err, c.remember(a, req.Request, at))
+		}
 	}
 	if plan != nil && c.JSON() {
 		return errors.Join(err, app.WriteJSON(a.Stdout, plan))
@@ -80,6 +89,31 @@ func (c *calloutProvisionCmd) run(a *app.App) error {
 		a.Next("%s", serve)
 	}
 	return err
+}
+
+// remember keeps the logins file with the records.
+func (c *calloutProvisionCmd) remember(a *app.App, req target.Request, at target.State) error {
+	if c.Readmit {
+		names, err := loader.RemoveLeftovers(c.Logins)
+		if err != nil {
+			return exit.Failed(fmt.Errorf("%s still lists the identity of %s: %w", show.Path(c.Logins), textfmt.Printable(apply.Names(names)), err),
+				"take it out by hand, and run this again")
+		}
+		if len(names) > 0 {
+			fmt.Fprintf(req.Notes, "cotalctl: note: %s no longer lists the identity of %s; commit that\n", show.Path(c.Logins), apply.Names(names))
+		}
+	}
+	trials := check.Try(c.rules)
+	for _, t := range trials {
+		if t.Admitted == 0 {
+			fmt.Fprintf(req.Notes, "cotalctl: warning: rule %s admits nobody: %s\n", t.Rule.ID, t.Why())
+		}
+	}
+	err := issuer.Remember(req, at, issuer.Provisioned{Path: c.Logins, Admitting: check.Admitting(trials), Readmit: c.Readmit})
+	if err != nil || a.Work.State != nil { // its folder is gone after this run
+		return err
+	}
+	return pointToRecords(c.LoginsFlags, c.Out, at.Home)
 }
 
 func (c *calloutProvisionCmd) target(a *app.App) (calloutsetup.Target, error) {
@@ -110,7 +144,9 @@ func (c *calloutProvisionCmd) wanted(a *app.App) (req calloutsetup.Request, err 
 	}
 	c.rules = rules
 	req.Policy, req.Space, req.Topology, req.Accounts = rules.Contract, rules.Space, rules.Topology, rules.SignedAccounts()
-	req.Rotate, req.Write, req.Creds, req.Admin = c.Rotate, c.Write, c.Creds, rules.Contract.Policy
+	req.Rotate, req.Write, req.Creds = c.Rotate, c.Write, c.Creds
+	canAgree := c.Yes || c.Plan || app.CanAnswer(a.Stdin)
+	req.Admin = rules.Contract.Policy || canAgree // version 1.1 made no such key for a contract, and a script without --yes must not stop at it
 	for _, rule := range rules.Granting() {
 		if rule.Account == contract.SystemAccount {
 			return req, exit.Refused(fmt.Errorf("rule %s reaches the system account, for which the service gets no key", rule.ID),

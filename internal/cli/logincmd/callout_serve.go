@@ -95,9 +95,7 @@ func (c *calloutServeCmd) service(a *app.App, p *serve.Process) (*service.Servic
 	}
 	c.Topology = cmp.Or(c.Topology, k.Topology)
 	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), calloutkeys.ReaderFile))
-	load := asApplied(a, c.LoginsFlags, k, func(profiles []string) {
-		p.Log.Warn("serving the applied version, because the file grants more", "profiles", profiles, "hint", "apply the file, or name it with --contract")
-	})
+	load := servedRules(a, c.LoginsFlags, k, c.Keys, p.Log)
 	return service.New(service.Config{Keys: k, Load: load, Log: p.Log, Buffer: p.Buffer, Reports: true,
 		Reader:  func() ([]byte, error) { return source.ReadFile(reader) },
 		Workers: c.Workers, Queue: c.Queue, Timeout: c.Timeout.Duration()})

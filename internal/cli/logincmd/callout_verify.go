@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
@@ -71,10 +72,10 @@ func (c *calloutVerifyCmd) run(a *app.App) error {
 		return err
 	}
 	c.Topology = cmp.Or(c.Topology, req.Keys.Topology)
-	if req.Rules, err = asApplied(a, c.LoginsFlags, req.Keys, func([]string) {})(); err != nil {
+	if req.Rules, err = servedRules(a, c.LoginsFlags, req.Keys, c.Keys, slog.New(slog.DiscardHandler))(); err != nil {
 		return err
 	}
-	if at, found := recordsOf(a, c.LoginsFlags, req.Keys); found {
+	if at, found := recordsOf(a, c.LoginsFlags, req.Keys, c.Keys); found {
 		req.Records = &at
 	}
 	nc, err := c.connect(a, servers, req.Rules.Contract, req.Keys)

@@ -57,8 +57,9 @@ type rowReaderFlag struct {
 }
 
 type loginRevokeCmd struct {
-	Name        string         `arg:"" optional:"" help:"Name as login list shows it."`
+	Name        string         `arg:"" optional:"" help:"Name or identity, as login list shows them."`
 	Row         []string       `sep:"none" help:"Revoke this entry instead of a name; repeatable." placeholder:"KEY"`
+	NameOnly    bool           `help:"Leave the issuer's subject alone, so that it still logs in under its other names."`
 	AuthTimeout flags.WaitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
 	Kicker      string         `name:"kicker-creds" aliases:"kicker" help:"System credential that drops connections. Default: --creds, else the directory's." placeholder:"FILE"`
 	Writer      string         `name:"writer-creds" aliases:"writer" help:"Credential that writes the entries. Default: minted with the directory's key." placeholder:"FILE"`
@@ -85,7 +86,7 @@ func (c *loginRevokeCmd) Run(a *app.App) error {
 }
 
 func (c *loginRevokeCmd) run(a *app.App) error {
-	config := access.Config{Reader: c.Reader, Writer: c.Writer, Kicker: c.Kicker, AuthTimeout: c.AuthTimeout.Duration()}
+	config := access.Config{Reader: c.Reader, Writer: c.Writer, Kicker: c.Kicker, AuthTimeout: c.AuthTimeout.Duration(), NameOnly: c.NameOnly}
 	if shared := a.Work.State; shared != nil {
 		config.Later = shared.Record
 	}

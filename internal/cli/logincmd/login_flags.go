@@ -80,7 +80,7 @@ func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
 	flags.WarnOfConditions(a, f.Dir, c.Rules.Space)
 	rec, err := record.Read(f.Dir, c.Rules.Space)
 	keep := func(at target.State) {
-		if a.Work.State == nil {
+		if a.Work.State == nil || at.Home == record.Home(f.Dir) {
 			c.Records = &at
 		}
 	}
@@ -98,7 +98,8 @@ func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
 	if err != nil || f.Keys == "" && (rec.Callout || rec.Contract != "" && absent != nil) {
 		return err
 	}
-	c.Keys, err = calloutkeys.Read(cmp.Or(f.Keys, filepath.Join("callout", calloutkeys.KeysFile)))
+	keysFile := cmp.Or(f.Keys, filepath.Join("callout", calloutkeys.KeysFile))
+	c.Keys, err = calloutkeys.Read(keysFile)
 	if err == nil && c.Keys.Topology != c.Rules.Topology.Name {
 		file.Topology = c.Keys.Topology
 		c.Rules, err = file.Load(a)
@@ -106,7 +107,7 @@ func (f accessFlags) readFiles(a *app.App, c *access.Config) (err error) {
 	if err != nil {
 		return err
 	}
-	at, found := recordsOf(a, file, c.Keys)
+	at, found := recordsOf(a, file, c.Keys, keysFile)
 	if !found {
 		return nil
 	}

@@ -53,7 +53,7 @@ func firstHarm(harms []Item) error {
 	switch {
 	case first.Effect == Revokes && first.Kind == KindUser:
 		text = "an adopted login would be deleted with its password"
-	case first.Effect == Revokes:
+	case first.Effect == Revokes && first.Kind == KindPolicy:
 		text = "more than half of the users would be revoked"
 	case first.Effect == Widens:
 		alike := slice.Filter(harms, func(i Item) bool { return i.Effect == Widens })

@@ -50,7 +50,7 @@ const (
 	Repair  Effect = "repair"  // the target differs from the policy as it was last applied
 	Deletes Effect = "deletes" // a change that loses, strands or repeats messages, or that cannot be undone
 	Widens  Effect = "widens"  // a change that gives access which no line of the policy shows
-	Revokes Effect = "revokes" // more than half of the users are removed, or a user permanently loses a password
+	Revokes Effect = "revokes" // more than half of the users are removed, a user permanently loses a password, or a rule its logins
 	Unmet   Effect = "unmet"   // apply cannot change it, and the policy is not fully enforced until it is fixed
 	Drift   Effect = "drift"   // a user differs from what the policy has as found; apply does not change it
 	Refused Effect = "refused" // the change is impossible; see [Decide]
@@ -76,7 +76,7 @@ type Item struct {
 	Readers  string  `json:"-"`                  // the profiles that had the consumer, joined by commas
 	Ends     bool    `json:"-"`                  // true if the item removes a profile
 	Absent   bool    `json:"-"`                  // true if the item is a store with manage: false that does not exist
-	OfGrants bool    `json:"-"`                  // new grants do this to a consumer, so it happens even if the stores are left as they are
+	OfGrants bool    `json:"-"`                  // new grants do this to a consumer or a rule, so it happens even if the stores are left as they are
 	Slip     bool    `json:"-"`                  // it needs --force only because it looks like a mistake, which a revert is not
 	Foreign  bool    `json:"-"`                  // a server lacks the policy, and may belong to another deployment
 }
@@ -110,7 +110,7 @@ const (
 // Phase returns the part of the run that does what the item says.
 func (i Item) Phase() Phase {
 	switch {
-	case i.Ends || i.Kind == KindUser && i.Mark == Remove || i.Effect == Revokes:
+	case i.Ends || i.Kind == KindUser && i.Mark == Remove || i.Effect == Revokes && !i.OfGrants:
 		return RevokePhase
 	case i.AboutStore() && !i.OfGrants:
 		return StorePhase

@@ -34,6 +34,7 @@ type Expected struct {
 
 	unread       error // why the logins file is broken
 	readmissions []Finding
+	admitting    []string // see [Record]
 }
 
 // Kind says what a [Finding] means for the clients.
@@ -61,6 +62,7 @@ type Result struct {
 	Findings  []Finding
 	Instances int
 	Takers    int // connections that take logins
+	Lacking   int // instances that do not refuse all identities of the logins file
 }
 
 // Of returns the findings of a kind.
@@ -91,7 +93,9 @@ func (e Expected) Compare(conns []census.Connection) Result {
 	for _, in := range c.all {
 		c.compareContract(in)
 		c.compareFiles(in)
+		c.compareIdentities(in)
 		c.judgeState(in)
+		c.judgeRules(in)
 	}
 	c.judgeAll()
 	c.judgeRevoked()
@@ -162,7 +166,13 @@ func (c *comparison) compareFiles(in instance) {
 			c.about(in, Lags, "has other "+what+" than another instance", hint)
 		}
 	}
-	compare("revoked names", want.Revoked, deploy, func(in instance) string { return in.Logins.Revoked })
+	hasNames := in.Logins.Items == want.Items || !in.knowsIdentities() && want.hadItems(in.Logins.Items)
+	if !hasNames {
+		compare("revoked names", want.Names, deploy, func(in instance) string { return cmp.Or(in.Logins.Names, in.Logins.Items) })
+	}
+	if c.Logins == nil {
+		compare("revoked identities", "", deploy, func(in instance) string { return in.Logins.Needed })
+	}
 	if c.changing {
 		kind = Advice
 	}
@@ -176,6 +186,65 @@ func (c *comparison) compareFiles(in instance) {
 		compare("keys", "", restart, func(in instance) string { return in.Keys })
 	case in.Keys != c.Keys:
 		c.about(in, Down, "has other keys than were provisioned", restart)
+	}
+}
+
+// compareIdentities fails only if the rules have changed since a revocation that the instance lacks. So the revocation of an entry needs
+// no deployment.
+func (c *comparison) compareIdentities(in instance) {
+	if in.Guessed != "" {
+		c.about(in, Advice, "refuses "+in.Guessed+", who may be another person there",
+			"see cotalctl explain reference/revocation#the-line-of-an-identity")
+	}
+	want := c.Logins
+	if want == nil || len(want.Revoked.Identities) == 0 {
+		return
+	}
+	isEarlier := !in.knowsIdentities()
+	if !isEarlier && in.Logins.Items == want.Items {
+		return
+	}
+	c.Lacking++
+	const byNameOnly = "is of an earlier release, which refuses revoked people only by their name or their entry"
+	deploy := "give every instance of callout serve this version of " + want.File
+	switch {
+	case isEarlier && len(want.needed(want.Revoked.Identities)) > 0:
+		c.about(in, Down, byNameOnly+", and the rules have changed since a revocation", "upgrade it")
+	case isEarlier:
+		c.about(in, Unchecked, byNameOnly, "upgrade it")
+	case in.Logins.Names != want.Names || in.Logins.Rules != want.Rules: // compareFiles reports it
+	case in.Logins.Needed != want.Needed:
+		c.about(in, Down, "lacks the identity of a revoked person, and the rules have changed since that revocation", deploy)
+	default:
+		c.about(in, Advice, "has other revoked identities than "+want.File+", so an edit of its rules could admit them", deploy)
+	}
+}
+
+// judgeRules reports how the instance's rules have fared with their samples.
+func (c *comparison) judgeRules(in instance) {
+	if in.whole && !in.knowsIdentities() {
+		c.about(in, Unchecked, "is of an earlier release, and does not try its rules", "upgrade it, or run cotalctl callout check")
+	}
+	hint := "correct the contract or the rule, or remove the rule; cotalctl callout check says more"
+	if in.Plane {
+		hint = "correct the contract, and provision it; cotalctl audit says more"
+	}
+	for _, rule := range in.Refusing {
+		what := "rule " + rule.ID
+		if rule.Why != "" {
+			what += ": " + rule.Why
+		}
+		switch {
+		case !rule.Closed:
+			c.about(in, Advice, "refuses some logins by "+what, hint)
+		case rule.Certain || slices.Contains(c.admitting, rule.ID):
+			c.about(in, Down, "admits nobody by "+what, hint)
+		default:
+			c.about(in, Unchecked, "admits no sample identity by "+what, "try a real token with cotalctl callout explain")
+		}
+	}
+	if in.More > 0 {
+		c.about(in, Unchecked, "refuses samples by "+textfmt.Count(in.More, "more rule"), "cotalctl callout check names them")
 	}
 }
 
@@ -266,11 +335,19 @@ func (c *comparison) judgeAll() {
 // judgeRevoked names the revoked names that may refuse nobody.
 func (c *comparison) judgeRevoked() {
 	c.Findings = append(c.Findings, c.readmissions...)
-	if c.Logins == nil || c.Contract == nil || !c.Policy {
+	if c.Logins == nil || c.Contract == nil {
+		return
+	}
+	unbound := c.Logins.Revoked.Unbound()
+	if len(unbound) > 0 && !c.changing {
+		c.add(Advice, "only the name of the revoked "+textfmt.Printable(apply.Names(unbound))+" is known, so an edit may give them another",
+			"cotalctl login revoke NAME looks for the identity again")
+	}
+	if !c.Policy {
 		return
 	}
 	former := sorted.Values(contract.FirstNames(c.Contract))
-	idle := slice.Filter(c.Logins.Names, func(name string) bool {
+	idle := slice.Filter(unbound, func(name string) bool {
 		profile, _, _ := strings.Cut(name, ".")
 		return c.Profiles[profile] == nil && !slices.Contains(former, profile)
 	})

@@ -32,7 +32,7 @@ func kindsOf(found []Finding) (kinds []Kind) {
 func TestCompare(t *testing.T) {
 	const day = 24 * 60 * 60
 	logins := must.Get(ReadLogins("logins.yaml", []byte(loginsText)))
-	want := Expected{Version: policyWith("publish: a"), Logins: &logins, Keys: "k", Now: time.Unix(100*day, 0)}
+	want := Expected{Version: policyWith("publish: a"), Logins: &logins, Keys: "k", Now: time.Unix(100*day, 0), admitting: []string{"B"}}
 	var taker census.Connection
 	must.OK(json.Unmarshal([]byte(`{"name": "cotalctl callout", "subscriptions_list_detail": [{"subject": "$SYS.REQ.USER.AUTH"}]}`), &taker))
 	report := func(edit func(*Report)) string {
@@ -41,6 +41,7 @@ func TestCompare(t *testing.T) {
 		return r.Name()
 	}
 	needing := func(n Need) string { return report(func(r *Report) { r.Needs = []Need{n} }) }
+	refusing := func(rule RefusingRule) string { return report(func(r *Report) { r.Refusing = []RefusingRule{rule} }) }
 	current := report(func(*Report) {})
 	released, _, _ := strings.Cut(current, " "+reportMark)
 	for name, c := range map[string]struct {
@@ -52,11 +53,17 @@ func TestCompare(t *testing.T) {
 		"no beacon":              {"", []Kind{Unchecked}},
 		"profile":                {report(func(r *Report) { r.Profiles["web"] = "0" }), []Kind{Lags}},
 		"rules":                  {report(func(r *Report) { r.Logins.Rules = "0" }), []Kind{Lags}},
-		"revoked":                {report(func(r *Report) { r.Logins.Revoked = "0" }), []Kind{Lags}},
+		"revoked":                {report(func(r *Report) { r.Logins.Items, r.Logins.Names = "0", "0" }), []Kind{Lags}},
 		"trust":                  {report(func(r *Report) { r.Logins.Trust = "0" }), []Kind{Lags}},
 		"reload":                 {report(func(r *Report) { r.Reload = strings.Repeat("a=b ", 5000) }), []Kind{Lags}},
 		"keys":                   {report(func(r *Report) { r.Keys = "0" }), []Kind{Down}},
 		"herd":                   {report(func(r *Report) { r.Herd = true }), []Kind{Down}},
+		"version 1.1":            {report(func(r *Report) { r.Logins.Names = "" }), []Kind{Unchecked}},
+		"closed rule":            {refusing(RefusingRule{ID: "A", Closed: true, Certain: true, Why: strings.Repeat("a", 5000)}), []Kind{Down}},
+		"rule that has admitted": {refusing(RefusingRule{ID: "B", Closed: true}), []Kind{Down}},
+		"rule without a sample":  {refusing(RefusingRule{ID: "A", Closed: true}), []Kind{Unchecked}},
+		"narrow rule":            {refusing(RefusingRule{ID: "A", Certain: true}), []Kind{Advice}},
+		"issuer gone":            {report(func(r *Report) { r.Guessed = "web.a at issuer sso" }), []Kind{Advice}},
 		"no keys of a provider":  {needing(Need{Provider: "sso", Down: true}), []Kind{Down}},
 		"cached keys":            {needing(Need{Provider: "sso", Error: "refused"}), []Kind{Advice}},
 		"reader at half time":    {needing(Need{From: 85 * day, Until: 115 * day}), nil},
@@ -68,11 +75,33 @@ func TestCompare(t *testing.T) {
 			t.Errorf("%s, in %d bytes (-want +got):\n%s", name, len(c.beacon), diff)
 		}
 	}
-	replica := report(func(r *Report) { r.Logins.Revoked = "0" })
+	replica := report(func(r *Report) { r.Logins.Items, r.Logins.Names = "0", "0" })
 	want.Logins = nil
 	got := want.Compare([]census.Connection{taker, {Client: current}, taker, {Client: replica}})
 	if diff := cmp.Diff([]Kind{Lags, Unchecked}, kindsOf(got.Findings)); diff != "" {
 		t.Errorf("without the logins file (-want +got):\n%s", diff)
+	}
+}
+
+func TestInstanceWithoutAnIdentity(t *testing.T) {
+	const entry = "profile: web, must: [{resource: logins, key: a}]"
+	required := strings.Replace(loginsText, "profile: web", entry, 1)
+	then := must.Get(ReadLogins("logins.yaml", []byte(required)))
+	line := "revoked: [" + then.Bind("web.a", Identity{Issuer: "sso", Subject: "a"}, []string{"logins:a"}).String() + "]\n"
+	for text, want := range map[string][]Kind{
+		required: {Advice},
+		strings.Replace(required, "id: A", "id: C", 1):   {Advice},
+		strings.Replace(required, "key: a", "key: b", 1): {Down},
+		loginsText: {Down},
+	} {
+		here := must.Get(ReadLogins("logins.yaml", []byte(text+line)))
+		c := comparison{Expected: Expected{Logins: &here}}
+		in := instance{Report: Report{Logins: must.Get(ReadLogins("logins.yaml", []byte(text)))}, whole: true}
+		c.compareFiles(in)
+		c.compareIdentities(in)
+		if diff := cmp.Diff(want, kindsOf(c.Findings)); diff != "" || c.Lacking != 1 {
+			t.Errorf("%s(-want +got):\n%s", text, diff)
+		}
 	}
 }
 

@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/exit"
@@ -14,7 +16,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
-	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/target"
@@ -36,14 +37,24 @@ type Record struct {
 	Given   string   `json:"given,omitempty"`   // that path from the run's working directory
 	Keys    string   `json:"keys,omitempty"`    // the absolute path of the service's keys
 	Signer  string   `json:"signer,omitempty"`  // the public key that signs answers
-	Revoked []string `json:"revoked,omitempty"` // the names that were listed since
+	Revoked []string `json:"revoked,omitempty"` // the items of that list, which only --readmit lifts; version 1.1 leaves out those of Text
+
+	Admitting []string `json:"admitting,omitempty"` // the ids of the rules that have admitted somebody
+	Entries   []string `json:"entries,omitempty"`   // the keys that were revoked without an identity
 
 	local bool // the records are below the working directory, so Given does not lead to the file of another deployment
 }
 
-// Remember keeps a logins file with the records of its policy or space. If the file lets a revoked person in, it warns and keeps the earlier
-// text, unless readmit is set.
-func Remember(req target.Request, at target.State, path string, readmit bool) error {
+// Provisioned is a logins file that callout provision has run with.
+type Provisioned struct {
+	Path      string
+	Admitting []string // the ids of the rules that admit their sample
+	Readmit   bool     // lift the revocations that the file lacks
+}
+
+// Remember keeps a logins file with the records of its policy or space. If the file may let a revoked person in, it warns and keeps the
+// earlier text, unless Readmit is set.
+func Remember(req target.Request, at target.State, file Provisioned) error {
 	if _, err := os.Stat(at.Home); err != nil {
 		return nil //nolint:nilerr // no policy is applied there, and the run may only have printed edits
 	}
@@ -52,27 +63,57 @@ func Remember(req target.Request, at target.State, path string, readmit bool) er
 		return err
 	}
 	defer unlock()
-	text, err := source.ReadFile(path)
+	text, err := ReadFile(file.Path)
 	if err != nil {
 		return nil //nolint:nilerr // it was a pipe, which has been read
 	}
-	r, err := newRecord(path, text, req.Out)
+	logins, err := ReadLogins(file.Path, text)
+	if err != nil {
+		return err
+	}
+	r, err := newRecord(file.Path, text, req.Out)
 	if err != nil {
 		return err
 	}
 	was, _ := Recorded(at) // a damaged one is replaced
-	if logins, err := ReadLogins(path, text); err == nil && !readmit {
-		for _, f := range was.readmissions(logins) {
-			fmt.Fprintf(req.Notes, "cotalctl: warning: %s; %s\n", f.Text, f.Hint)
-			r.Text = was.Text
-			r.Revoked = sorted.Set(was.Revoked, logins.Names)
-		}
+	r.Entries = was.Entries
+	exists := func(id string) bool { return logins.ByRule[id] != "" }
+	r.Admitting = sorted.Set(slice.Filter(was.Admitting, exists), file.Admitting)
+	r.Revoked = sorted.Set(logins.Revoked.Items()) // a restore joins this list, and takes the text of one side
+	if file.Readmit {
+		noteLifted(req.Notes, "the records no longer refuse", was.missingIn(logins))
+	} else {
+		r.keepRevoked(req.Notes, was, logins)
 	}
 	sameFile := was.Text == r.Text && was.Given == r.Given // a colleague's clone is no change
-	if sameFile && was.Signer == r.Signer && slices.Equal(was.Revoked, r.Revoked) {
+	sameLists := slices.Equal(was.Revoked, r.Revoked) && slices.Equal(was.Admitting, r.Admitting)
+	if sameFile && sameLists && was.Signer == r.Signer {
 		return nil
 	}
 	return at.WriteJSON(req, recordFile, r)
+}
+
+// NoteReadmissions says whose revocation a run with Readmit would lift.
+func NoteReadmissions(notes io.Writer, at target.State, now Logins) {
+	was, _ := Recorded(at) // a damaged one is replaced
+	lifted := was.missingIn(now)
+	lifted.Identities = append(lifted.Identities, now.Leftovers()...)
+	noteLifted(notes, "without --plan this run readmits", lifted)
+}
+
+func noteLifted(notes io.Writer, what string, lifted Revoked) {
+	if names := sorted.Set(lifted.Names, namesOf(lifted.Identities)); len(names) > 0 {
+		fmt.Fprintf(notes, "cotalctl: note: %s %s\n", what, textfmt.Printable(strings.Join(names, ", ")))
+	}
+}
+
+// keepRevoked carries over what a logins file lacks of an earlier record.
+func (r *Record) keepRevoked(notes io.Writer, was Record, now Logins) {
+	r.Revoked = sorted.Set(r.Revoked, was.missingIn(now).Items())
+	for _, f := range was.readmissions(now) {
+		fmt.Fprintf(notes, "cotalctl: warning: %s; %s\n", f.Text, f.Hint)
+		r.Text = was.Text
+	}
 }
 
 func newRecord(path string, text []byte, out target.Out) (r Record, err error) {
@@ -102,10 +143,31 @@ func lockRecord(ctx context.Context, at target.State) (unlock func(), err error)
 	return files.Lock(ctx, at.Path("callout-logins.lock"))
 }
 
-// readmissions returns the edits since the record that may let a revoked person in.
+// provisioned reads Text. A record of version 1.0 holds no revocation.
+func (r Record) provisioned() (l Logins, known bool) {
+	l, err := ReadLogins(r.Path, []byte(r.Text))
+	return l, err == nil && r.Signer != ""
+}
+
+// AllRevoked returns whom the record refuses, whatever the logins file says now.
+func (r Record) AllRevoked() Revoked {
+	provisioned, known := r.provisioned()
+	if !known {
+		return Revoked{}
+	}
+	return ParseRevoked(sorted.Set(provisioned.Revoked.Items(), r.Revoked))
+}
+
+func (r Record) missingIn(now Logins) Revoked {
+	missing := r.AllRevoked().Without(now.Revoked)
+	missing.Names = now.unlisted(missing.Names)
+	return missing
+}
+
+// readmissions returns the edits since the record that may let a revoked person in, at least at an instance that lacks the records.
 func (r Record) readmissions(now Logins) (found []Finding) {
-	provisioned, err := ReadLogins(r.Path, []byte(r.Text))
-	if err != nil || r.Signer == "" {
+	provisioned, known := r.provisioned()
+	if !known {
 		return nil
 	}
 	add := func(names []string, format, hint string) {
@@ -114,17 +176,23 @@ func (r Record) readmissions(now Logins) (found []Finding) {
 			found = append(found, Finding{Kind: Down, Object: "callout", Text: text, Hint: hint + " with cotalctl callout provision --readmit"})
 		}
 	}
-	lost := slice.Filter(sorted.Set(provisioned.Names, r.Revoked), func(name string) bool { return !now.lists(name) })
-	add(lost, "the revoked %s can log in again", "list the name in "+now.File+" again, or confirm the edit")
-	add(now.openedSince(provisioned), "a rule now grants %s without an entry, also to people whose entry is revoked",
+	missing := r.missingIn(now)
+	add(sorted.Set(missing.Names, namesOf(now.needed(missing.Identities))),
+		"the logins file lacks the revoked %s, whom an instance without the records may admit",
+		"run cotalctl login revoke again, which adds to "+now.File+", or confirm the edit")
+	add(now.openedSince(provisioned), "a rule now grants %s without an entry, so a revoked entry alone keeps nobody out",
 		"put must back, or confirm the edit")
+	if now.movedEntriesSince(provisioned) {
+		add(r.Entries, "a rule now requires other entries, so the revoked %s may keep nobody out",
+			"revoke the entries that those people have now, and confirm that")
+	}
 	add(now.unsettledSince(provisioned), "the revoked %s may log in under another name, because the params of a rule have changed",
 		"list the names that they have now in "+now.File+", and confirm that")
 	return found
 }
 
-// RememberRevoked adds a name to the record, so that an older logins file does not undo its revocation unnoticed.
-func RememberRevoked(ctx context.Context, at target.State, name string) error {
+// RememberRevoked adds to the record, so that no edit of the logins file undoes a revocation.
+func RememberRevoked(ctx context.Context, at target.State, more Revoked, entries []string) error {
 	unlock, err := lockRecord(ctx, at)
 	if err != nil {
 		return err
@@ -134,9 +202,13 @@ func RememberRevoked(ctx context.Context, at target.State, name string) error {
 	if err != nil || r.Signer == "" {
 		return err
 	}
-	r.Revoked = sorted.Set(r.Revoked, []string{name})
+	r.Revoked = sorted.Set(r.Revoked, more.Without(ParseRevoked(r.Revoked)).Items())
+	r.Entries = sorted.Set(r.Entries, entries)
 	return at.WriteJSON(target.Request{Context: ctx}, recordFile, r)
 }
+
+// RecordPath returns the file that [Recorded] reads.
+func RecordPath(at target.State) string { return at.Path(recordFile) }
 
 // Recorded returns the record, which is zero if there is none.
 func Recorded(at target.State) (r Record, err error) {
@@ -157,7 +229,7 @@ func (r Record) Current(folders ...string) (path string, text []byte, found bool
 		slices.Reverse(recorded)
 	}
 	for _, place := range append(recorded, guesses...) {
-		if now, err := source.ReadFile(place); err == nil {
+		if now, err := ReadFile(place); err == nil {
 			return place, now, true
 		}
 	}
@@ -181,6 +253,7 @@ func (e Expected) From(at target.State) Expected {
 		}
 	}
 	r, _ := Recorded(at) // without it, the file counts as not checked
+	e.admitting = r.Admitting
 	if path, text, found := r.Current(); found && !e.Plane {
 		logins, err := ReadLogins(path, text)
 		e.unread = err

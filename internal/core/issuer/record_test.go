@@ -18,14 +18,14 @@ import (
 // recordOf records one text, and leaves another in the logins file.
 func recordOf(t *testing.T, provisioned, current string) target.State {
 	at := target.State{Home: t.TempDir(), Policy: "shop"}
-	r := Record{Schema: recordSchema, Path: filepath.Join(at.Home, "logins.yaml"), Text: provisioned, Signer: "A"}
+	r := Record{Schema: recordSchema, Path: filepath.Join(at.Home, "logins.yaml"), Text: provisioned, Signer: "A", Entries: []string{"x"}}
 	must.OK(os.WriteFile(r.Path, []byte(current), 0o600))
 	must.OK(at.WriteJSON(target.Request{Context: t.Context()}, recordFile, r))
 	return at
 }
 
 func TestEditThatReadmits(t *testing.T) {
-	const rule = "rules: [{id: A, profile: web, params: {user: a}, must: [x]}]\n"
+	const rule = "rules: [{id: A, profile: web, params: {user: a}, must: [{key: x}]}]\n"
 	for first, version := range map[string]Version{"web": policyWith("publish: a"), "owner": {Contract: &contract.Contract{}}} {
 		provisioned := rule + "revoked: [" + first + ".alice, other.alice]\n"
 		for _, c := range []struct {
@@ -34,8 +34,9 @@ func TestEditThatReadmits(t *testing.T) {
 		}{
 			{"id: A", "id: B", false},
 			{"other.alice", "other.alice, more.bob", false},
-			{", must: [x]", "", true},
+			{", must: [{key: x}]", "", true},
 			{first + ".alice, ", "", true},
+			{"key: x", "key: y", true},
 			{"user: a", "user: b", true},
 		} {
 			at := recordOf(t, provisioned, strings.Replace(provisioned, c.old, c.next, 1))
@@ -52,7 +53,7 @@ func TestConcurrentRevocationsAreRemembered(t *testing.T) {
 	names := strings.Split("abcdefgh", "")
 	var all sync.WaitGroup
 	for _, name := range names {
-		all.Go(func() { must.OK(RememberRevoked(t.Context(), at, name)) })
+		all.Go(func() { must.OK(RememberRevoked(t.Context(), at, Revoked{Names: []string{name}}, nil)) })
 	}
 	all.Wait()
 	if diff := cmp.Diff(names, must.Get(Recorded(at)).Revoked); diff != "" {

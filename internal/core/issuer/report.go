@@ -47,6 +47,19 @@ type Report struct {
 	Reload string `json:"reload,omitempty"` // why the last one has failed
 	Needs  []Need `json:"needs,omitempty"`
 	Herd   bool   `json:"herd,omitempty"` // more clients log in at once than get in
+
+	Guessed string `json:"guessed,omitempty"` // where revocations hold although that may not be their issuer
+
+	Refusing []RefusingRule `json:"refusing,omitempty"`
+	More     int            `json:"more,omitempty"` // such rules, for which the name had no room
+}
+
+// RefusingRule is a rule that refuses a sample identity.
+type RefusingRule struct {
+	ID      string `json:"id"`
+	Why     string `json:"why,omitempty"`
+	Closed  bool   `json:"closed,omitempty"`  // it admits no sample
+	Certain bool   `json:"certain,omitempty"` // the contract refuses them, or the rule has admitted one before
 }
 
 // Need is the state of something without which logins are refused.
@@ -61,18 +74,38 @@ type Need struct {
 // textBytes bounds all errors of a report together, because a server's default control line has 4,096 bytes.
 const textBytes = 720
 
+// mostRules bounds [Report.Refusing] for the same reason. Only the first has its Why.
+const mostRules = 6
+
 // Name returns the name of the beacon.
 func (r Report) Name() string {
-	words := []string{beaconPrefix, revokedKey + "=" + r.Logins.Revoked}
+	const roomy = 3500
+	if name := r.name(mostRules); len(name) <= roomy {
+		return name
+	}
+	return r.name(1)
+}
+
+func (r Report) name(rules int) string {
+	words := []string{beaconPrefix, revokedKey + "=" + r.Logins.Items}
 	for _, profile := range sorted.Keys(r.Profiles) {
 		words = append(words, profile+"="+r.Profiles[profile])
 	}
 	short := func(text string) string { return textfmt.Cut(problem.Redact(text), textBytes/(2+len(r.Needs))) }
 	r.Reload = short(r.Reload)
+	r.Guessed = textfmt.Cut(r.Guessed, textBytes/4)
 	r.Needs = slice.Map(r.Needs, func(n Need) Need {
 		n.Error = short(n.Error)
 		return n
 	})
+	r.More = max(0, len(r.Refusing)-rules)
+	r.Refusing = slices.Clone(r.Refusing[:len(r.Refusing)-r.More])
+	for i := range r.Refusing {
+		r.Refusing[i].Why = short(r.Refusing[i].Why)
+		if i > 0 {
+			r.Refusing[i].Why = ""
+		}
+	}
 	text, _ := json.Marshal(r) // it has only texts, numbers and booleans
 	return strings.Join(append(words, reportMark+base64.RawURLEncoding.EncodeToString(text)), " ")
 }
@@ -94,13 +127,16 @@ func readBeacon(c census.Connection) (in instance, is bool) {
 			text, err := base64.RawURLEncoding.DecodeString(encoded)
 			in.whole = err == nil && json.Unmarshal(text, &in.Report) == nil
 		case key == revokedKey:
-			in.Logins.Revoked = value
+			in.Logins.Items = value
 		default:
 			in.Profiles[key] = value
 		}
 	}
 	return in, is
 }
+
+// knowsIdentities is false for version 1.1 and older. Those take each item under "revoked" for a name, and try no rule.
+func (in instance) knowsIdentities() bool { return in.Logins.Names != "" }
 
 func (in instance) kind() string {
 	if in.Plane {

@@ -24,6 +24,9 @@ const versionTag = "login.version:"
 // Tag returns that tag.
 func Tag(profile, rule string) string { return versionTag + profile + "." + rule }
 
+// VersionIn returns the value of that tag, or "".
+func VersionIn(tags []string) string { return slice.After(tags, versionTag) }
+
 // Sessions names the open logins among some connections that may have more than a new one would get. A login without a version counts only
 // if its profile is in narrowed.
 func (e Expected) Sessions(conns []census.Connection, narrowed []string) (found []Finding) {
@@ -33,15 +36,19 @@ func (e Expected) Sessions(conns []census.Connection, narrowed []string) (found 
 	harmless := sync.OnceValue(func() map[[2]string]bool { return e.harmless(sorted.Keys(byProfile)) })
 	file := cmp.Or(e.Logins, &Logins{})
 	rules := sorted.Values(file.ByRule)
+	revokedNames := setOf(file.Revoked.Names)
+	bySubject := slice.Group(file.Revoked.Identities, func(r Revocation) string { return r.Subject })
 	for _, profile := range sorted.Keys(byProfile) {
 		current := e.Digest(profile)
 		names := map[string][]string{} // by what is said of them
 		for _, c := range byProfile[profile] {
 			name := textfmt.Printable(cmp.Or(c.User, c.Name, profile))
-			version, rule, tagged := strings.Cut(slice.After(c.Tags, versionTag), ".")
+			version, rule, tagged := strings.Cut(VersionIn(c.Tags), ".")
 			outdated := tagged && version != current && !harmless()[[2]string{profile, version}]
+			who := IdentityIn(c.Tags)
+			refuses := func(r Revocation) bool { return r.Is(who) && !r.Yields(c.Tags) }
 			switch {
-			case slices.Contains(file.Names, c.User):
+			case revokedNames[c.User] || slices.ContainsFunc(bySubject[who.Subject], refuses):
 				found = slice.AppendNew(found, Finding{Kind: Down, Session: true, Object: profile, Text: name + " is revoked, and still connected",
 					Hint: "cotalctl login revoke " + show.Word(name) + e.Reach})
 			case outdated || !tagged && slices.Contains(narrowed, profile):

@@ -166,14 +166,16 @@ func joinKVRevocations(winner, other []byte, _ time.Time) ([]byte, error) {
 	return append(more, winner...), nil
 }
 
-// joinRevokedNames joins callout-logins.json. It adds the other side's revoked names, and keeps the rest of the winner's file.
+// joinRevokedNames joins callout-logins.json. It adds the other side's revoked names and entries, and keeps the rest of the winner's file.
 func joinRevokedNames(winner *map[string]any, other map[string]any, _ time.Time) error {
-	names := func(record map[string]any) []string {
-		list, _ := record["revoked"].([]any)
-		return slice.Map(list, func(name any) string { return fmt.Sprint(name) })
-	}
-	if *winner != nil && len(names(other)) > 0 {
-		(*winner)["revoked"] = sorted.Set(names(*winner), names(other))
+	for _, key := range []string{"revoked", "entries"} {
+		names := func(record map[string]any) []string {
+			list, _ := record[key].([]any)
+			return slice.Map(list, func(name any) string { return fmt.Sprint(name) })
+		}
+		if *winner != nil && len(names(other)) > 0 {
+			(*winner)[key] = sorted.Set(names(*winner), names(other))
+		}
 	}
 	return nil
 }

@@ -64,6 +64,7 @@ var spaceFiles = []struct{ name, rule, text string }{
 	{"users.json", keydir.Joined, `{"users": {"web.SIDE": {"issued": [{"user": "SIDE", "expires": 4000000000}]}}}`},
 	{"lockouts.jsonl", keydir.Joined, `{"key": "SIDE"}` + "\n"},
 	{"callout-logins.json", keydir.Joined, `{"revoked": ["SIDE"]}`},
+	{"callout-logins.json", keydir.Joined, `{"entries": ["SIDE"]}`},
 	{"deployment.json", keydir.Joined, `{"folders": [{"path": "SIDE"}]}`},
 }
 

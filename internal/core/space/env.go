@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/condition"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/credential"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/provision"
@@ -24,12 +25,13 @@ type Env struct {
 
 	Stopping func(consumers int) // called when the embedded broker begins to stop; may be nil
 
-	enter EnterWithoutPlane     // see UsePlane
-	offer keydir.Offer          // see UseAgent
-	batch *Batch                // nil for a single command
-	cache *cache                // nil for a single command
-	judge *credential.Judge     // shared by all mints of one space in a batch or a service handle
-	keys  map[string]signingKey // cached signing keys, by account; nil disables the cache
+	enter  EnterWithoutPlane     // see UsePlane
+	logins PlaneLogins           // see UsePlane
+	offer  keydir.Offer          // see UseAgent
+	batch  *Batch                // nil for a single command
+	cache  *cache                // nil for a single command
+	judge  *credential.Judge     // shared by all mints of one space in a batch or a service handle
+	keys   map[string]signingKey // cached signing keys, by account; nil disables the cache
 }
 
 // UseAgent offers keys in an ssh-agent for use as the command's new keys. The field is unexported, because public packages expose Env.
@@ -73,8 +75,22 @@ func (e *Env) WarnCopied(d *keydir.Dir, space string) {
 // EnterWithoutPlane adds the recorded host credentials of a space to the plane's ledger of credentials, while the plane is not running.
 type EnterWithoutPlane func(*Env, Request) error
 
-// UsePlane sets how a mint reaches the ledger of a space whose plane is down.
-func UsePlane(e *Env, enter EnterWithoutPlane) { e.enter = enter }
+// PlaneLogins returns the logins file that a plane would write for a contract.
+type PlaneLogins func(c *contract.Contract, t *contract.Topology, space string) []byte
+
+// UsePlane sets how a mint reaches the ledger of a space whose plane is down, and how a plan learns of the plane's logins.
+func UsePlane(e *Env, enter EnterWithoutPlane, logins PlaneLogins) {
+	e.enter = enter
+	e.logins = logins
+}
+
+// LoginsOfPlane returns nil unless [UsePlane] was called.
+func LoginsOfPlane(e *Env, c *contract.Contract, t *contract.Topology, space string) []byte {
+	if e.logins == nil {
+		return nil
+	}
+	return e.logins(c, t, space)
+}
 
 // EnterInLedger calls the function that [UsePlane] has set.
 func EnterInLedger(ctx context.Context, e *Env, req Request) error {

@@ -20,8 +20,11 @@ const AdminRole = "cotalctl:login"
 // adminRequests are the only subjects that the admin key's users may publish to.
 var adminRequests = jwt.StringList{"$SYS.REQ.SERVER.PING.JSZ", "$SYS.REQ.SERVER.PING.STATSZ", "$SYS.REQ.ACCOUNT.*.CONNZ", "$SYS.REQ.SERVER.*.KICK"}
 
-// LacksAdmin reports whether the admin key is missing and can be added.
+// LacksAdmin reports whether the admin key is missing and can be added. A contract needs none if its own system credentials will do.
 func LacksAdmin(s *Space) (bool, error) {
+	if hasOwnAdmin(s) {
+		return false, nil
+	}
 	if externalOperator := s.Dir.Guest(); externalOperator {
 		fmt.Fprintln(s.Env.Notes, "cotalctl: note: the system account is the operator's, so cotalctl login will not list or drop connections")
 		return false, nil
@@ -37,9 +40,17 @@ func LacksAdmin(s *Space) (bool, error) {
 	return err == nil && !s.Dir.SystemAhead(serverJWTs), err // no key can be added if the servers have changes that cannot be merged
 }
 
+func hasOwnAdmin(s *Space) bool {
+	isStored := func(subjects ...string) bool {
+		name, _ := credsForSubjects(s.Dir, subjects) // cotalctl login reports it
+		return name != ""
+	}
+	return !s.Contract.Policy && isStored("$SYS.REQ.SERVER.PING.STATSZ", "$SYS.REQ.ACCOUNT.ANY.CONNZ") && isStored("$SYS.REQ.SERVER.ANY.KICK")
+}
+
 // RestoreAdmin makes a missing admin key for a restored callout and pushes the system account, because a backup does not contain the system account.
 func RestoreAdmin(s *Space) error {
-	if !s.Info.Callout || !s.Contract.Policy {
+	if !s.Info.Callout || hasOwnAdmin(s) {
 		return nil
 	}
 	lacks, err := LacksAdmin(s)

@@ -49,15 +49,36 @@ func accountActions(s *Space, accountPlan *AccountPlan) ([]provision.Action, err
 	return actions, nil
 }
 
-// readVersions returns the contract that this run replaces, and how the new contract differs from it. Both results are zero if the
-// contract stays, and for a cutover, which has a plan of its own. If the replaced contract cannot be read, assessed gets a warning.
-func readVersions(s *Space, assessed *apply.Plan) (replaced *contract.Contract, change assess.Change, err error) {
+// replacedVersion returns "" if the contract stays, and for a cutover.
+func replacedVersion(s *Space) (string, error) {
 	stored, err := record.StoredVersion(s.Recorded)
 	stored = record.VersionOr(stored, s.Recorded.Contract)
 	wanted := record.VersionOr(s.Version, s.Info.Contract) // both are a digest of the contract's files, or the name of a built-in contract
-	stays := stored == "" || stored == wanted
 	isCutover := s.Request.CutFrom != ""
-	if err != nil || stays || isCutover {
+	if err != nil || stored == wanted || isCutover {
+		return "", err
+	}
+	return stored, nil
+}
+
+// Replaced returns the contract that [Provision] would replace, or nil. Provision reports one that cannot be read.
+func Replaced(s *Space) (*contract.Contract, *contract.Topology) {
+	stored, _ := replacedVersion(s)
+	if stored == "" {
+		return nil, nil
+	}
+	old, topology, err := record.Choice{}.Load(record.AtEarlierVersion(s.Recorded, stored))
+	if err != nil {
+		return nil, nil
+	}
+	return old, topology
+}
+
+// readVersions returns the contract that this run replaces, and how the new contract differs from it. Both results are zero if the
+// contract stays, and for a cutover, which has a plan of its own. If the replaced contract cannot be read, assessed gets a warning.
+func readVersions(s *Space, assessed *apply.Plan) (replaced *contract.Contract, change assess.Change, err error) {
+	stored, err := replacedVersion(s)
+	if stored == "" {
 		return nil, change, err
 	}
 	replaced, topology, err := record.Choice{}.Load(record.AtEarlierVersion(s.Recorded, stored))

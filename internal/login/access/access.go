@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/internal/base/exit"
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
@@ -42,9 +45,12 @@ type Identity struct {
 	CID      uint64    `json:"cid,omitempty"`
 	IP       string    `json:"ip,omitempty"`
 	Since    time.Time `json:"since,omitzero"`
+	Identity string    `json:"identity,omitempty"` // of a login, as ISSUER/SUBJECT
 	OfPlane  bool      `json:"-"`
 
-	former bool // no rule gives a login this name any more
+	former  bool            // no rule gives a login this name any more
+	who     issuer.Identity // zero for a static user, and for a login from an earlier release
+	version string          // of its rule and profile
 }
 
 // Problem is a finding, or something that a command could not check.
@@ -126,6 +132,14 @@ func (s *Session) holderOf(c evict.Conn) Identity {
 	if h.Profile != "" && (byCallout || slices.Contains(c.Tags, login.HeldTag)) {
 		h.Kind = kindLogin
 		h.Rule, h.Rows = login.ParseTags(c.Tags)
+		h.who = issuer.IdentityIn(c.Tags)
+		if h.who.Subject != "" && s.Plane == nil { // a plane revokes principals
+			h.Identity = h.who.String()
+		}
+		h.version = issuer.VersionIn(c.Tags)
+		if rule := s.ruleOf(h.version); rule != nil && h.Rule == "" {
+			h.Rule = rule.ID
+		}
 		if byCallout && s.Rules.Contract.Profiles[h.Profile] == nil {
 			h.Name = cmp.Or(c.User, h.Name) // the callout has chosen it
 		}
@@ -134,6 +148,12 @@ func (s *Session) holderOf(c evict.Conn) Identity {
 		h.Rows = s.Plane.StaticRows(c.UserKey, c.Tags)
 	}
 	return h
+}
+
+// ruleOf returns the rule that a login's version names, or nil if that has been edited since.
+func (s *Session) ruleOf(version string) *login.Rule {
+	_, digest, _ := strings.Cut(version, ".")
+	return slice.Find(s.Rules.List, func(rule *login.Rule) bool { return digest != "" && s.file.ByRule[rule.ID] == digest })
 }
 
 // isService reports whether h is a service with its own credential, and so needs no row. That is so if no login rule grants its profile, or

@@ -26,7 +26,7 @@ func (s *Session) List(ctx context.Context, name string, all bool) *Listing {
 	ofID := slice.Map(s.Rules.Granting(), func(rule *login.Rule) string { return rule.NameOfID(name) })
 	l.Connections = slices.DeleteFunc(s.connections(ctx, &l.Coverage), func(h Identity) bool {
 		if name != "" {
-			return h.Name != name && !strings.HasSuffix(h.Name, "."+name) && !slices.Contains(ofID, h.Name)
+			return h.Name != name && h.Identity != name && !strings.HasSuffix(h.Name, "."+name) && !slices.Contains(ofID, h.Name)
 		}
 		return !all && s.isService(h)
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -28,7 +29,7 @@ func (s *Session) readName(ctx context.Context, arg string, connected []Identity
 	}
 	switch len(readings) {
 	case 0:
-		if s.isKnown(arg, connected) {
+		if s.isKnown(arg, connected) || slices.Contains(s.file.Revoked.Names, arg) {
 			return arg, nil
 		}
 		return "", s.errNoRule(arg)
@@ -65,15 +66,16 @@ func (s *Session) lacksEntry(ctx context.Context, name string, connected []Ident
 
 // isKnown reports whether a login has a name now, or a static bearer would get it.
 func (s *Session) isKnown(name string, connected []Identity) bool {
-	return hasLogin(connected, name) || slices.Contains(s.bearerNames(), name)
+	return hasLogin(connected, name) || s.bearers()[name] != nil
 }
 
 func hasLogin(connected []Identity, name string) bool {
 	return slices.ContainsFunc(connected, func(h Identity) bool { return h.Name == name && h.Kind == kindLogin })
 }
 
-// nameBearers returns the names that the static bearers get, whether they are revoked or not.
-func (s *Session) nameBearers() (names []string) {
+// nameBearers returns the static bearers by the name that they get, whether they are revoked or not.
+func (s *Session) nameBearers() map[string][]issuer.Identity {
+	names := map[string][]issuer.Identity{}
 	for _, provider := range s.Rules.Issuers {
 		for _, bearer := range provider.Bearers {
 			who := bearer.Identity(provider.Name)
@@ -82,7 +84,7 @@ func (s *Session) nameBearers() (names []string) {
 				continue
 			}
 			if grant, err := s.Rules.Apply(rule, who.Claims, rule.SampleConnection()); err == nil {
-				names = append(names, grant.Name)
+				names[grant.Name] = append(names[grant.Name], login.BearerIdentity(provider.Name, bearer))
 			}
 		}
 	}

@@ -36,7 +36,7 @@ func TestReadName(t *testing.T) {
 		text := `{logins: shop, issuers: {sso: {oidc: "https://sso.example.com", audience: nats}},
   rules: [{id: WEB, issuer: sso, profile: web, params: {user: "` + c.template + `"}}]}`
 		s := &Session{Config: Config{Rules: must.Get(loader.Parse("logins.yaml", []byte(text), loader.Options{Loaded: shop}))}}
-		s.bearerNames = s.nameBearers
+		s.bearers = s.nameBearers
 		got, err := s.readName(t.Context(), c.arg, []Identity{{Name: c.connected, Kind: kindLogin}})
 		if diff := cmp.Diff(c.want, got); diff != "" || (err != nil) != (c.want == refused) {
 			t.Errorf("%s under %s: %v (-want +got):\n%s", c.arg, c.template, err, diff)

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/exit"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/condition"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -39,6 +40,14 @@ type Revocation struct {
 	Findings []Problem `json:"findings"` // ways in which the user can still connect
 
 	StaticChecked bool `json:"static_checked"` // whether a space directory listed the issued credentials
+
+	Subjects []Subject `json:"subjects,omitempty"`
+	NameOnly string    `json:"name_only,omitempty"` // why a subject is left alone, or none is known
+
+	bound        []issuer.Revocation
+	identitiesIn string // the logins file, if it lists them
+	hasOtherName bool   // one of them has a name that only the identity refuses
+	isSeen       bool   // a server has or remembers such a login
 }
 
 // ExitCode is 0 if and only if Done is set.
@@ -49,7 +58,8 @@ func (r *Revocation) revoked(ref login.Ref) bool {
 }
 
 func (r *Revocation) denies(h Identity) bool {
-	return slices.ContainsFunc(h.Rows, r.revoked) || r.Listed != "" && h.Kind == kindLogin && h.mayBe(r.Name)
+	byName := r.Listed != "" && h.Kind == kindLogin && h.mayBe(r.Name)
+	return byName || slices.ContainsFunc(h.Rows, r.revoked) || r.isBound(h)
 }
 
 // mayBe reports whether a login has a name, or may have had it but for a profile that has since been renamed or filled otherwise.
@@ -135,6 +145,10 @@ func (s *Session) revokeByPlane(ctx context.Context, r *Revocation, refs []login
 }
 
 func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, before []Identity) (err error) {
+	if id, is := s.readIdentity(r.Name); is {
+		r.Name = id.String()
+		return s.revokeByName(ctx, r, before)
+	}
 	if r.Name != "" {
 		if r.Name, err = s.readName(ctx, r.Name, before); err != nil {
 			return err
@@ -163,6 +177,7 @@ func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Re
 	if err != nil {
 		return err
 	}
+	s.revokeIdentity(ctx, r, before, refs)
 	s.drop(ctx, r)
 	instances, unseen := s.instances(ctx)
 	if err := lagging(instances); err != nil { // its rules may require no entry
@@ -171,6 +186,28 @@ func (s *Session) revokeHere(ctx context.Context, r *Revocation, refs []login.Re
 		fmt.Fprintf(s.Env.Notes, "cotalctl: note: it was not checked that every instance of the callout has these rules: %s\n", unseen)
 	}
 	return nil
+}
+
+// revokeIdentity follows the revocation of entries. It waits for the instances only if the entries do not end all its connections.
+func (s *Session) revokeIdentity(ctx context.Context, r *Revocation, connected []Identity, entries []login.Ref) {
+	r.Dropped += s.dropSeen(ctx, admittedBy(entries, connected))
+	if r.Name == "" {
+		s.bindOwners(r, connected, entries)
+	} else {
+		s.bind(r, connected, s.closed(ctx), entries)
+	}
+	s.listIdentities(r)
+	var unbound []string
+	if r.NameOnly != "" || len(r.bound) == 0 {
+		unbound = slice.Map(entries, func(ref login.Ref) string { return ref.Key })
+	}
+	s.recordRevoked(ctx, issuer.Revoked{Identities: r.bound}, unbound)
+	if !r.hasOtherName {
+		return
+	}
+	if err := s.awaitRefusal(ctx, r); err != nil {
+		r.missCallout(err, s.file.File)
+	}
 }
 
 // slowWrite is how long connections stay while their entries cannot be written, as during an election. No login can read them then either.

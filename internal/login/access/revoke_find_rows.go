@@ -54,7 +54,10 @@ func openRule(rule *login.Rule, name string, connected []Identity) Problem {
 	p := Problem{Reason: "open_rule", Detail: fmt.Sprintf("%s: rule %s can admit %s", rule.Pos, rule.ID, name)}
 	if len(rule.Must) == 0 {
 		p.Detail += " and requires no entry"
-		p.Hint = "add must to the rule (cotalctl explain callout/logins#required-entries), or put a rule with refuse: true before it"
+		if len(rule.Profile.Tags) == 0 {
+			p.Detail += ", and all its users have that name"
+		}
+		p.Hint = "revoke one identity as ISSUER/SUBJECT, which cotalctl login list shows; or add must to the rule"
 		return p
 	}
 	key := "KEY"

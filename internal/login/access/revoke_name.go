@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -15,8 +14,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/show"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
-	"github.com/cotalctl/cotalctl/internal/base/source"
-	"github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -27,11 +24,19 @@ import (
 // reloadTime covers an instance that looks for changed files at its default interval, and waits until they are at rest.
 const reloadTime = 5 * time.Second
 
+const reasonUnseen = "unseen"
+
 // listsAsRevoked reports whether a name is revoked in the logins file, because the rules that can admit it require no entry. A profile
 // without parameters has one name for all its users, so that is no way to revoke one of them.
 func (s *Session) listsAsRevoked(name string) bool {
-	return name != "" && !slices.ContainsFunc(s.rulesFor(name), func(rule *login.Rule) bool {
-		return len(rule.Must) > 0 || len(rule.Profile.Tags) == 0 || strings.Count(name, ".") < len(rule.Profile.Tags) || !s.Rules.Contract.Policy
+	if _, err := s.calloutAccount(); name == "" || err != nil && !s.Rules.Contract.Policy { // only a callout confirms it
+		return false
+	}
+	return !slices.ContainsFunc(s.rulesFor(name), func(rule *login.Rule) bool {
+		_, derived := login.Principal(rule.Profile)
+		tags := len(rule.Profile.Tags)
+		isShared := tags == 0 || !derived && strings.Count(name, ".") < tags
+		return len(rule.Must) > 0 || isShared
 	})
 }
 
@@ -41,9 +46,15 @@ func (s *Session) rulesFor(name string) []*login.Rule {
 
 // revokeByName adds a name to the logins file, waits until every instance of the service refuses it, and drops its connections.
 func (s *Session) revokeByName(ctx context.Context, r *Revocation, connected []Identity) error {
-	listed := slices.Contains(s.file.Names, r.Name)
+	listed := slices.Contains(s.file.Revoked.Names, r.Name)
 	onlyBearers := !slices.ContainsFunc(s.rulesFor(r.Name), func(rule *login.Rule) bool { return rule.Kind != identity.Bearers })
-	if onlyBearers && !listed && !s.isKnown(r.Name, connected) {
+	id, isIdentity := s.readIdentity(r.Name)
+	isConnected := slices.ContainsFunc(connected, func(h Identity) bool { return h.who.Is(id) })
+	switch {
+	case listed:
+	case isIdentity && id.Source == "" && !isConnected: // only a bearer that the file lacks has no source
+		return exit.Refused(fmt.Errorf("issuer %s has no such bearer; nothing was changed", id.Issuer), checkName)
+	case !isIdentity && onlyBearers && !s.isKnown(r.Name, connected):
 		return s.errNoRule(r.Name)
 	}
 	if err := s.connectKicker(ctx); err != nil {
@@ -53,28 +64,33 @@ func (s *Session) revokeByName(ctx context.Context, r *Revocation, connected []I
 		return exit.Refused(errors.New("an instance of the callout is of an earlier release, which cannot refuse a name; nothing was changed"),
 			"upgrade it, or add a rule with refuse: true to the logins file")
 	}
-	file := s.Rules.Files[0]
-	r.Listed = show.Path(file)
-	if !listed {
-		if err := addRevoked(file, r.Name); err != nil {
+	r.Listed = show.Path(s.Rules.Files[0])
+	s.bind(r, connected, s.closed(ctx), nil)
+	revoked := issuer.Revoked{Names: []string{r.Name}, Identities: r.bound}
+	if len(r.bound) == 0 && s.isFleeting(r.Name) {
+		r.Findings = append(r.Findings, Problem{Reason: "fleeting_name", Detail: "each login gets a new name, so this one refuses nobody",
+			Hint: "revoke the identity as ISSUER/SUBJECT, which cotalctl login list shows"})
+	}
+	if listed {
+		s.listIdentities(r)
+	} else {
+		if err := s.addRevoked(revoked); err != nil {
 			return exit.Failed(fmt.Errorf("%s: %w", r.Listed, err), "add the name under revoked: by hand, and run this again")
 		}
+		r.identitiesIn = r.Listed
 	}
 	r.Dropped += s.dropSeen(ctx, slice.Filter(connected, r.denies))
-	unconfirmed := s.awaitRefusal(ctx, r.Name)
+	unconfirmed := s.awaitRefusal(ctx, r)
 	s.drop(ctx, r)
-	_, late := s.checkRefusal(ctx, r.Name) // more servers may have answered since
+	_, late := s.checkRefusal(ctx, r) // more servers may have answered since
 	if err := cmp.Or(unconfirmed, late); err != nil {
 		r.missCallout(err, r.Listed)
 	}
-	if !listed && r.Dropped == 0 && !hasLogin(connected, r.Name) && !s.brokers.Roll().HasGaps() {
-		r.Findings = append(r.Findings, Problem{Reason: "unseen", Detail: "no connection has this name, so it may be misspelt",
-			Hint: "if it is right, run this again; otherwise take it out of " + r.Listed})
-	} else if s.Records != nil {
-		if err := issuer.RememberRevoked(ctx, *s.Records, r.Name); err != nil {
-			fmt.Fprintf(s.Env.Notes, "cotalctl: warning: the revocation is not in the records, so the doctor would miss a logins file that lacks it; "+
-				"run this again: %s\n", err)
-		}
+	if !listed && r.Dropped == 0 && !r.isSeen && !s.brokers.Roll().HasGaps() {
+		r.Findings = append(r.Findings, Problem{Reason: reasonUnseen, Detail: "no connection has this name, so it may be misspelt",
+			Hint: "if it is right, run this again; otherwise take its lines out of " + r.Listed})
+	} else {
+		s.recordRevoked(ctx, revoked, nil)
 	}
 	return nil
 }
@@ -83,36 +99,31 @@ func (r *Revocation) missCallout(err error, file string) {
 	r.miss(Problem{Reason: "callout", Detail: err.Error(), Hint: "give every instance of callout serve this version of " + file + ", and run it again"})
 }
 
-func addRevoked(file, name string) error {
-	old, err := source.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	next, err := yamledit.Append(old, []string{"revoked"}, strconv.Quote(name))
-	if err != nil {
-		return err
-	}
-	return yamledit.Save(file, old, next)
-}
-
 // instances compares those of the service with the logins file. It reads that again, because another revocation may have added to it.
 func (s *Session) instances(ctx context.Context) (none issuer.Result, err error) {
-	if text, err := source.ReadFile(s.Rules.Files[0]); err == nil { // a pipe is as it was read
+	if text, err := issuer.ReadFile(s.Rules.Files[0]); err == nil { // a pipe is as it was read
 		if s.file, err = issuer.ReadLogins(s.Rules.Files[0], text); err != nil {
 			return none, err
 		}
 	}
-	var account string
-	if s.Keys != nil {
-		account = s.Keys.Callout.Account
-	} else if callout, err := s.dir.Account(s.Rules.Space, keydir.CalloutAccount); err != nil {
+	account, err := s.calloutAccount()
+	if err != nil {
 		return none, err
-	} else {
-		account = callout.Public
 	}
 	all, err := s.sweep(ctx, account)
 	conns := slice.Map(all, func(c evict.Conn) census.Connection { return census.Connection{Client: c.Name, IP: c.IP} })
 	return issuer.Expected{Logins: &s.file, Now: s.Now()}.Compare(conns), err
+}
+
+func (s *Session) calloutAccount() (string, error) {
+	if s.Keys != nil {
+		return s.Keys.Callout.Account, nil
+	}
+	callout, err := s.dir.Account(s.Rules.Space, keydir.CalloutAccount)
+	if err != nil {
+		return "", err
+	}
+	return callout.Public, nil
 }
 
 // lagging returns an error if an instance has other files.
@@ -123,24 +134,28 @@ func lagging(instances issuer.Result) error {
 	return nil
 }
 
-// checkRefusal fails unless every instance refuses a name. again says that waiting may help.
-func (s *Session) checkRefusal(ctx context.Context, name string) (again bool, err error) {
+// checkRefusal fails unless every instance refuses the user. again says that waiting may help.
+func (s *Session) checkRefusal(ctx context.Context, r *Revocation) (again bool, err error) {
 	instances, err := s.instances(ctx)
 	switch {
 	case err != nil:
 		return false, err
-	case !slices.Contains(s.file.Names, name):
+	case r.Listed != "" && !slices.Contains(s.file.Revoked.Names, r.Name):
 		return false, errors.New("another program has taken the name out of the logins file")
 	case instances.Instances == 0:
 		return false, errors.New("no instance of the callout is connected, so none has confirmed it")
 	case instances.Mute():
 		return true, errors.New("an instance of the callout does not say which names it refuses")
+	case r.hasOtherName && r.identitiesIn == "":
+		return false, errors.New("the logins file lacks the identity, and the name alone does not refuse the user")
+	case r.hasOtherName && instances.Lacking > 0:
+		return true, errors.New("an instance of the callout does not refuse the identity, and the name alone does not refuse the user")
 	}
 	return true, lagging(instances)
 }
 
-func (s *Session) awaitRefusal(ctx context.Context, name string) error {
+func (s *Session) awaitRefusal(ctx context.Context, r *Revocation) error {
 	limit := retry.Given(ctx, s.Timeout+reloadTime)
 	defer retry.Announce(ctx, "the callout to load the logins file", limit)()
-	return retry.For(ctx, limit, 250*time.Millisecond, func() (bool, error) { return s.checkRefusal(ctx, name) })
+	return retry.For(ctx, limit, 250*time.Millisecond, func() (bool, error) { return s.checkRefusal(ctx, r) })
 }

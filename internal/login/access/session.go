@@ -41,7 +41,8 @@ type Config struct {
 	Dir        string
 	Env        *space.Env
 	Plane      Plane         // may be nil
-	Records    *target.State // those of apply, if they are here and can be written
+	Records    *target.State // those of apply, if they are here; with Later, only those of the directory
+	NameOnly   bool          // a revocation leaves the identity behind the name alone
 	Remembered census.Memory // what apply knows of the servers of a target that is no directory
 	// Later takes a write to the directory, if that is only a copy of a shared state. It may be nil.
 	Later func(write func(dir string) error)
@@ -65,14 +66,14 @@ type Session struct {
 	kickers  map[*accounts.Link]*nats.Conn
 	began    time.Time
 
-	file        issuer.Logins // as last read
-	bearerNames func() []string
+	file    issuer.Logins // as last read
+	bearers func() map[string][]issuer.Identity
 }
 
 // Open connects to the system account.
 func Open(ctx context.Context, c Config) (_ *Session, err error) {
 	s := &Session{Config: c, accounts: map[string]string{}, kickers: map[*accounts.Link]*nats.Conn{}, began: time.Now(), file: login.OriginOf(c.Rules).Logins}
-	s.bearerNames = sync.OnceValue(s.nameBearers)
+	s.bearers = sync.OnceValue(s.nameBearers)
 	if err := s.findAccounts(); err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func writeProblems(w io.Writer, label string, problems []Problem) {
 func (l *Listing) Write(w io.Writer) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	if len(l.Connections) > 0 {
-		fmt.Fprintln(table, "NAME\tKIND\tRULE\tENTRY\tSINCE\tADDRESS\tCID\tSERVER")
+		fmt.Fprintln(table, "NAME\tKIND\tRULE\tENTRY\tSINCE\tADDRESS\tCID\tSERVER\tIDENTITY")
 	} else if !l.Partial {
 		fmt.Fprintln(w, "no connections")
 	}
@@ -40,7 +40,7 @@ func (l *Listing) Write(w io.Writer) {
 		for _, cell := range []string{h.Name, h.Kind, h.Rule, row, h.Since.Format(time.RFC3339), h.IP} {
 			fmt.Fprint(table, printable(cell), "\t")
 		}
-		fmt.Fprintf(table, "%d\t%s\n", h.CID, printable(h.Server))
+		fmt.Fprintf(table, "%d\t%s\t%s\n", h.CID, printable(h.Server), printable(h.Identity))
 	}
 	table.Flush()
 	writeProblems(w, "partial", l.Unknown)
@@ -71,9 +71,18 @@ func (r *Revocation) Write(w io.Writer) {
 		fmt.Fprintf(w, "entry %s: %s\n", row.Ref, state)
 	}
 	if r.Listed != "" {
-		fmt.Fprintf(w, "%s lists %s as revoked\n", r.Listed, r.Name)
+		fmt.Fprintf(w, "%s lists %s as revoked\n", r.Listed, printable(r.Name))
 	}
 	fmt.Fprintf(w, "connections dropped: %d\n", r.Dropped)
+	for _, s := range r.Subjects {
+		fmt.Fprintf(w, "%s lists the identity %s as revoked, under every name\n", cmp.Or(r.identitiesIn, "only the record"), printable(s.Identity))
+		if len(s.Names) > 0 {
+			fmt.Fprintf(w, "  it has logged in as %s\n", printable(textfmt.Some(s.Names, 10)))
+		}
+	}
+	if r.NameOnly != "" {
+		fmt.Fprintf(w, "note: the identity is not revoked, so another name or an edit of the rules may admit it again: %s\n", printable(r.NameOnly))
+	}
 	writeProblems(w, "", r.Findings)
 	writeProblems(w, "partial", r.Unknown)
 	if r.Name != "" && !r.StaticChecked {
@@ -84,6 +93,8 @@ func (r *Revocation) Write(w io.Writer) {
 		fmt.Fprintln(w, "done: the logins with these entries are disconnected from every server and cannot log in again")
 	case r.Done:
 		fmt.Fprintf(w, "done: %s is disconnected from every server and cannot log in again\n", who)
+	case len(r.Findings) == 1 && r.Findings[0].Reason == reasonUnseen:
+		fmt.Fprintf(w, "not done: %s is listed, but is not on record until you confirm the name\n", who)
 	case len(r.Findings) > 0:
 		fmt.Fprintf(w, "not done: %s still has other access\n", who)
 	case r.Listed != "":

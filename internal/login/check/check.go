@@ -47,13 +47,13 @@ func Run(rules *login.Rules) (*Report, error) {
 func (c *checker) tryTokens(rule *login.Rule) error {
 	result := Result{Rule: rule.ID, Issuer: rule.Issuer, Profile: rule.Profile.Name, Account: rule.Account,
 		Gate: c.Contract.GateOf(rule.Profile)}
-	tokens, static := c.bearers(rule)
+	tokens := bearersByRule(c.Rules)[rule]
+	static := rule.Kind == identity.Bearers
 	if static && len(tokens) == 0 { // earlier rules refuse every secret of this rule, so audit it without them
-		granting := checker{Rules: &login.Rules{Issuers: c.Issuers, List: c.Granting()}}
-		tokens, _ = granting.bearers(rule)
+		tokens = bearersByRule(&login.Rules{Issuers: c.Issuers, List: c.Granting()})[rule]
 	}
 	if !static {
-		tokens = generate(c.Rules, rule)
+		tokens = generate(c.Rules, rule, sizesOf(rule)...)
 	}
 	for _, t := range tokens {
 		result.Tokens++
@@ -75,18 +75,6 @@ func (c *checker) tryTokens(rule *login.Rule) error {
 	}
 	c.report.Rules = append(c.report.Rules, result)
 	return nil
-}
-
-// bearers returns the static secrets that match the rule, and whether the rule's issuer is a list of static secrets.
-func (c *checker) bearers(rule *login.Rule) (tokens []token, static bool) {
-	issuer := c.Issuers[slices.IndexFunc(c.Issuers, func(is identity.Issuer) bool { return is.Name == rule.Issuer })]
-	for _, b := range issuer.Bearers {
-		id := b.Identity(issuer.Name)
-		if first, _ := c.Match(&id); first == rule {
-			tokens = append(tokens, token{name: "bearer " + b.Name, claims: id.Claims})
-		}
-	}
-	return tokens, issuer.Kind == identity.Bearers
 }
 
 func (c *checker) apply(rule *login.Rule, t token) (g login.Grant, refusal *identity.Refusal) {
@@ -117,7 +105,7 @@ func (c *checker) fittingBound(rule login.Rule) string {
 	most := sort.Search(rule.MaxItems, func(i int) bool {
 		smaller := rule
 		smaller.MaxItems = i + 1
-		return slices.ContainsFunc(generate(c.Rules, &smaller), func(t token) bool {
+		return slices.ContainsFunc(generate(c.Rules, &smaller, sizesOf(&smaller)...), func(t token) bool {
 			_, refusal := c.apply(&smaller, t)
 			return refusal != nil && refusal.Reason == login.TooLarge
 		})
@@ -173,7 +161,11 @@ func pasted(text string) bool {
 func (c *checker) settings(rule *login.Rule) {
 	warn := func(code, message, hint string) { c.report.add(rule, audit.Warning, code, message, hint) }
 	if id := login.InboxParam(rule.Profile); id != nil && !rule.ClientID && rule.Params[id.Name] == nil {
-		warn("no_inbox", "clients cannot know their inbox, so their requests get no replies", `add connection: {`+id.Name+`: "{connect.user}"}`)
+		hint := `add connection: {` + id.Name + `: "{connect.user}"}`
+		if id.IsUserKey {
+			hint = "the inbox is named by a key that the server makes; mint a credential for a client that sends requests"
+		}
+		warn("no_inbox", "clients cannot know their inbox, so their requests get no replies", hint)
 	}
 	if rule.Lifetime > rule.Longest() {
 		warn("lifetime", fmt.Sprintf("the profile shortens the lifetime from %s to %s", rule.Lifetime, rule.Longest()), "lower the rule's lifetime")

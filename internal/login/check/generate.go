@@ -78,9 +78,18 @@ type generator struct {
 	claims map[string]any
 }
 
-// generate returns tokens that meet a rule's conditions. It combines every size with every value that a condition or a type enumerates.
-func generate(rules *login.Rules, rule *login.Rule) (tokens []token) {
-	slots, rounds, last := slotsOf(rule), 1, largest
+// sizesOf returns all sizes that make a difference to a rule.
+func sizesOf(rule *login.Rule) []size {
+	if len(rule.Wildcards) > 0 {
+		return []size{smallest, typical, largest, subtrees, widest}
+	}
+	return []size{smallest, typical, largest}
+}
+
+// generate returns tokens that meet a rule's conditions. It combines each size with every value that a condition or a type enumerates.
+func generate(rules *login.Rules, rule *login.Rule, sizes ...size) (tokens []token) {
+	slots := slotsOf(rule)
+	rounds := 1
 	choices := make([][]any, len(slots))
 	for i, s := range slots {
 		choices[i] = samples(rules, rule, s)
@@ -89,11 +98,8 @@ func generate(rules *login.Rules, rule *login.Rule) (tokens []token) {
 	for _, c := range rule.When {
 		rounds = max(rounds, len(c.Values))
 	}
-	if len(rule.Wildcards) > 0 {
-		last = widest
-	}
 	for round := range rounds {
-		for size := range last + 1 {
+		for _, size := range sizes {
 			g := &generator{rule: rule, slots: slots, size: size}
 			g.build(choices, round)
 			if unmet, _ := rule.Unmet(g.claims); len(unmet) == 0 {
@@ -133,14 +139,16 @@ func (g *generator) build(choices [][]any, round int) {
 			g.set(c.Claim, c.Values[round%len(c.Values)])
 		}
 	}
+	for i, s := range g.slots { // a claim that has few values gets one first, because it may also be part of a text
+		if len(choices[i]) > 0 && g.get(s.Claims[0]) == nil {
+			g.set(s.Claims[0], choices[i][round%len(choices[i])])
+		}
+	}
 	for i, s := range g.slots {
 		switch {
 		case len(choices[i]) == 0 && s.of.Kind == contract.TypeScalar:
 			g.text(s, i)
-		case g.get(s.Claims[0]) != nil:
-		case len(choices[i]) > 0:
-			g.set(s.Claims[0], choices[i][round%len(choices[i])])
-		default:
+		case len(choices[i]) == 0 && g.get(s.Claims[0]) == nil:
 			g.set(s.Claims[0], g.list(s))
 		}
 	}

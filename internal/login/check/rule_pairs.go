@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/identity"
 )
 
 // compare reports if the earlier rule shadows rule, or if the two have different issuers and can produce the same principal name.
@@ -113,7 +114,8 @@ func (c *checker) forms(rule *login.Rule, param string) (out []form) {
 	if !ok {
 		return []form{{}}
 	}
-	known, static := c.bearers(rule)
+	known := bearersByRule(c.Rules)[rule]
+	static := rule.Kind == identity.Bearers
 	for _, cond := range rule.When {
 		if !static && cond.Kind == contract.CondIn && len(t.Claims) == 1 && cond.Claim.String() == t.Claims[0].String() {
 			for _, v := range cond.Values {

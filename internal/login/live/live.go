@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/core/mint"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/check"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
@@ -40,6 +41,7 @@ type Rules struct {
 type ruleset struct {
 	rules    *login.Rules
 	verifier *identity.Verifier
+	trials   func() []check.Trial // runs them once, after the swap, so that they delay no revocation
 }
 
 // New loads the rules. The caller must Close them.
@@ -74,6 +76,12 @@ func (r *Rules) Close() {
 
 // Current returns the rules that were loaded last.
 func (r *Rules) Current() *login.Rules { return r.current.Load().rules }
+
+// Tried returns the current rules of r, and how they have fared with their samples.
+func Tried(r *Rules) (*login.Rules, []check.Trial) {
+	set := r.current.Load()
+	return set.rules, set.trials()
+}
 
 // Keys reports on the keys of the issuers of tokens.
 func (r *Rules) Keys() []identity.Status { return r.current.Load().verifier.Status() }

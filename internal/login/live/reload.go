@@ -11,12 +11,15 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
 	"github.com/cotalctl/cotalctl/internal/base/source"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/check"
 )
 
 // load activates new rules, or keeps the old ones on an error. It hashes the files before reading them, so that Watch notices a change
@@ -46,8 +49,17 @@ func (r *Rules) load(files []string) error {
 	if old.rules != nil {
 		next.waitForKeys() // logins use the old rules meanwhile
 	}
+	next.trials = sync.OnceValue(func() []check.Trial { return check.Try(rules) })
 	r.current.Store(next)
 	r.text = text
+	if guessed := login.Guessed(rules); guessed != "" {
+		r.config.Log.Warn("the issuer of a revoked identity has changed", "detail", "refusing "+guessed)
+	}
+	if old.rules != nil {
+		for _, loss := range check.Lost(old.trials(), next.trials()) {
+			r.config.Log.Warn("logins are lost", "rule", loss.Rule.ID, "detail", ForLog(loss.Text), "hint", "cotalctl callout check says more")
+		}
+	}
 	for _, rule := range rules.List {
 		if message, hint := rules.Unbounded(rule); message != "" {
 			r.config.Log.Warn("public issuer", "rule", rule.ID, "detail", message, "hint", hint)
@@ -65,7 +77,7 @@ func (r *Rules) readWhole(old, next *login.Rules) ([]byte, error) {
 	if len(next.Files) == 0 {
 		return nil, nil
 	}
-	text, _ := source.ReadFile(next.Files[0]) // it has just been loaded
+	text, _ := issuer.ReadFile(next.Files[0]) // it has just been loaded
 	last := len(next.List) - 1
 	if len(text) == 0 || len(text) >= len(r.text) || !bytes.HasPrefix(r.text, text) || last < 0 || last >= len(old.List) {
 		return text, nil

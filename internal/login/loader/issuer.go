@@ -27,6 +27,9 @@ func (l *loader) issuer(f source.Field) identity.Issuer {
 	default:
 		n.Reject("issuer "+f.Name+" needs one of oidc, kubernetes, certificate, bearers", "write {oidc: URL, audience: NAME}")
 	}
+	if l.rulesOnly {
+		return is
+	}
 	if err := is.Check(l.rules.Issuers...); err != nil && l.report.Err() == nil { // after an earlier error, this one is probably a duplicate
 		f.Key.Reject("issuer "+is.Name+": "+err.Error(), "")
 	}
@@ -56,7 +59,7 @@ func (l *loader) tokenIssuer(is *identity.Issuer, n source.Node, kind identity.K
 
 func (l *loader) file(n source.Node) []byte {
 	path := l.path(n.Text())
-	if path == "" {
+	if path == "" || l.rulesOnly {
 		return nil
 	}
 	l.rules.Files = append(l.rules.Files, path)

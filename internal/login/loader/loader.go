@@ -27,8 +27,9 @@ type Options struct {
 	Contract, Topology, Space string
 	Dir                       string             // the space directory, which may be absent
 	Usual                     string             // the space of the directory to use if neither Space nor the file names one
-	Loaded                    *contract.Contract // used in place of any other, in its default topology
+	Loaded                    *contract.Contract // used in place of any other, in Topology
 	Provisioned               bool               // unless a contract is named, take the one in force, and not its files
+	RulesOnly                 bool               // read none of the issuers' files, which may be on another machine
 }
 
 type loader struct {
@@ -36,11 +37,13 @@ type loader struct {
 	dir    string // directory of the logins file
 	rules  *login.Rules
 	chosen []string // parameters under connection:
+
+	rulesOnly bool
 }
 
 // Load reads a logins file, its contract and the files that it names.
 func Load(path string, o Options) (*login.Rules, error) {
-	data, err := source.ReadFile(path)
+	data, err := issuer.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +52,9 @@ func Load(path string, o Options) (*login.Rules, error) {
 
 // Parse is [Load] for a file that was read already.
 func Parse(path string, data []byte, o Options) (*login.Rules, error) {
-	l := &loader{dir: filepath.Dir(path), rules: &login.Rules{Files: []string{path}}}
-	m := source.Parse(&l.report, show.Path(path), data).Map("logins", "contract", "space", "issuers", "connection", "reader", "signs", "revoked", "rules")
+	l := &loader{dir: filepath.Dir(path), rules: &login.Rules{Files: []string{path}}, rulesOnly: o.RulesOnly}
+	root := source.ParseUpTo(&l.report, show.Path(path), data, issuer.MaxFileBytes)
+	m := root.Map("logins", "contract", "space", "issuers", "connection", "reader", "signs", "revoked", "rules")
 	l.rules.Name = m.Need("logins").Text()
 	named := m.Get("contract").Text()
 	if named != "" && !slices.Contains(matrix.EmbeddedNames(), named) {
@@ -72,24 +76,30 @@ func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 		l.rules.List = append(l.rules.List, l.rule(n))
 	}
 	l.reader(m.Get("reader"))
-	renames := formerNames(l.rules.Contract)
-	for _, n := range m.Get("revoked").Items() {
-		l.rules.Revoked = append(l.rules.Revoked, renames.Of(n.Text()))
-	}
+	revoked := issuer.ParseRevoked(issuer.ItemsOf(m.Get("revoked")))
 	for _, n := range m.Get("signs").Items() {
 		l.rules.Signs = append(l.rules.Signs, n.OneOf(l.rules.Topology.Accounts...))
 	}
 	if err := l.report.Err(); err != nil {
 		return nil, err
 	}
-	for _, name := range l.rules.Revoked {
-		l.rules.Revoked = append(l.rules.Revoked, respelt(l.rules.Granting(), name)...)
-	}
+	addRevoked(l.rules, revoked)
 	var err error
 	origin := login.OriginOf(l.rules)
 	origin.Version.Contract = l.rules.Contract
 	origin.Logins, err = issuer.ReadLogins(path, data)
 	return l.rules, err
+}
+
+func addRevoked(rules *login.Rules, more issuer.Revoked) {
+	login.OriginOf(rules).Revoked = more.Identities
+	renames := FormerNames(rules.Contract)
+	granting := rules.Granting()
+	for _, listed := range more.Names {
+		name := renames.Of(listed)
+		rules.Revoked = append(rules.Revoked, name)
+		rules.Revoked = append(rules.Revoked, respelt(granting, name)...)
+	}
 }
 
 // respelt returns the encoded forms of a revoked name that no rule produces any more, as after "|token" was added to a rule.
@@ -105,8 +115,8 @@ func respelt(rules []*login.Rule, name string) (names []string) {
 	return names
 }
 
-// formerNames maps the names under "was" to those of today.
-func formerNames(c *contract.Contract) contract.Renames {
+// FormerNames maps the names under "was" to those of today.
+func FormerNames(c *contract.Contract) contract.Renames {
 	renames := contract.Renames{}
 	for name, first := range contract.FirstNames(c) {
 		if c.Profiles[first] == nil {
@@ -129,7 +139,7 @@ func (l *loader) contract(name source.Node, o Options) error {
 	r := l.rules
 	if o.Loaded != nil {
 		r.Contract, r.Space = o.Loaded, o.Space
-		r.Topology, _ = o.Loaded.Topology("")
+		r.Topology, _ = o.Loaded.Topology(o.Topology)
 		return nil
 	}
 	if usual, _ := record.Read(o.Dir, o.Usual); o.Space == "" && usual.Contract != "" {

@@ -32,6 +32,9 @@ func judge(n login.Need, row ledger.Row, now time.Time) (end time.Time, err erro
 				"the login was revoked or replaced, or the entry belongs to another identity")
 		}
 	}
+	if fields[stateField] == revoked {
+		return end, refuse(Mismatch, n.Ref, "is revoked", "to admit this user again, store another state")
+	}
 	if n.Until == nil {
 		return end, nil
 	}

@@ -52,6 +52,7 @@ func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) 
 	wake.Up(s.reader.used)
 	if s.config.Reports {
 		grant.Mark(login.VersionTag(grant.Rules, grant.Rule))
+		grant.Mark(login.IdentityOf(grant.Rules, grant.Who.Issuer, grant.Who.Subject).Tag())
 	}
 	user, err := grant.Mint(ctx, s.reader.rows.Load(), s.signers[grant.Account])
 	if err != nil {

@@ -9,7 +9,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/check"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
+	"github.com/cotalctl/cotalctl/internal/login/live"
 )
 
 // reporter makes the reports of a service.
@@ -17,12 +19,16 @@ type reporter struct {
 	*Service
 	of    *login.Rules
 	fixed issuer.Report // the part that changes only with those rules
+
+	admitting []string // the ids of the rules that have admitted a sample in this process
 }
 
 func (r *reporter) report() issuer.Report {
-	if rules := r.rules.Current(); rules != r.of {
+	if rules, trials := live.Tried(r.rules); rules != r.of {
 		r.of = rules
 		r.fixed = r.inputs(rules)
+		r.fixed.Guessed = login.Guessed(rules)
+		r.fixed.Refusing = r.refusing(trials)
 	}
 	report := r.fixed
 	report.Reload, _ = r.unloaded.Load().(string)
@@ -49,6 +55,25 @@ func (s *Service) inputs(rules *login.Rules) issuer.Report {
 		}
 	}
 	return report
+}
+
+// refusing returns the rules that admit no sample or refuse one for certain. The worst come first, because a report has room for few.
+func (r *reporter) refusing(trials []check.Trial) []issuer.RefusingRule {
+	r.admitting = slice.AppendNew(r.admitting, check.Admitting(trials)...)
+	var closed, unproven, narrow []issuer.RefusingRule
+	for _, t := range trials {
+		rule := issuer.RefusingRule{ID: t.Rule.ID, Why: t.Why(), Closed: t.Admitted == 0}
+		rule.Certain = t.Certain() || slices.Contains(r.admitting, rule.ID)
+		switch {
+		case rule.Closed && rule.Certain:
+			closed = append(closed, rule)
+		case rule.Closed:
+			unproven = append(unproven, rule)
+		case t.Certain():
+			narrow = append(narrow, rule)
+		}
+	}
+	return slices.Concat(closed, unproven, narrow)
 }
 
 func admitsBy(rules *login.Rules, provider string) bool {

@@ -20,7 +20,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/policyfiles"
 	"github.com/cotalctl/cotalctl/internal/core/space"
-	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/tool/secrets"
 	"github.com/cotalctl/cotalctl/internal/tool/state"
 	"github.com/cotalctl/cotalctl/internal/tool/workspace"
@@ -90,7 +89,7 @@ func (a *Apply) Run(req *target.Request) (*apply.Plan, error) {
 		err = into.checkOwners(*req)
 	}
 	if err == nil {
-		err = loader.CheckRecorded(into.records, req.Policy, a.File)
+		into.lostLogins, err = tryPolicy(into.records, *req, a.File)
 	}
 	if err != nil {
 		a.Revokes = rollout.DropsUsers(into, *req)

@@ -28,6 +28,8 @@ type deployment struct {
 	records target.State
 	folders []target.Folder // those that this run delivers to
 
+	lostLogins []apply.Item // see tryPolicy
+
 	// The results of admit.
 	was     target.Deployment
 	applied []byte
@@ -176,6 +178,9 @@ func (d *deployment) Plan(req target.Request) (target.Rollout, error) {
 	if plan := inner.Plan(); d.warning != "" && !req.Interim && plan.Pending() {
 		plan.Warn(apply.Note, apply.KindPolicy, plan.Policy, d.warning)
 	}
+	if !req.Interim {
+		inner.Plan().Add(d.lostLogins...)
+	}
 	return recorded{inner, d, req}, nil
 }
 
@@ -229,8 +234,21 @@ func (r recorded) wouldLoop() bool {
 	return onlyLater && !r.Plan().Applied && state.IsTracked(r.req.Context, d.records.Path(target.DeploymentFile))
 }
 
-// Provisioning plans provision space, with the same record and check as for a policy.
+// Provisioning plans provision space, with the same record and checks as for a policy.
 func (c Changer) Provisioning(env *space.Env, s *space.Space) (*space.Change, error) {
+	lostLogins, err := tryContract(s)
+	if err != nil {
+		return nil, err
+	}
+	change, err := c.following(env, s)
+	if err == nil {
+		change.Assessed.Add(lostLogins...)
+	}
+	return change, err
+}
+
+// following plans provision space, unless that would undo a newer commit.
+func (c Changer) following(env *space.Env, s *space.Space) (*space.Change, error) {
 	from := space.SourceOf(s)
 	if from == nil {
 		return space.Provision(s)

@@ -22,6 +22,7 @@ const Schema = "cotalctl/callout-keys/v1"
 const (
 	KeysFile     = "keys.json"
 	ReaderFile   = "reader.creds"   // reads the KV entries that rules require
+	RecordsFile  = "records.path"   // leads from this folder to the records of apply, if they are in no usual place
 	SentinelFile = "sentinel.creds" // operator mode: the credential that all clients send with their token; not secret
 )
 

@@ -76,14 +76,15 @@ type loginCase struct {
 	space, profile string
 	params         map[string]any
 	rows           []any // the resources of the two required rows, and the profile that reads them
+	revoked        int
 }
 
 func loginCases() (webCase, agentCase loginCase) {
 	const user = "{preferred_username}"
 	shop, params := must.Get(matrix.ParsePolicy("shop.yaml", []byte(calloutPolicy))), agentParams(map[string]any{"actor": user})
 	delete(params, compile.SpaceParam)
-	return loginCase{shop, "shop", "web", map[string]any{"user": user}, []any{"logins", "logins", "reader"}},
-		loginCase{measured(), "main", "agent", params, []any{"auth", "records", "auth-reader"}}
+	return loginCase{shop, "shop", "web", map[string]any{"user": user}, []any{"logins", "logins", "reader"}, 0},
+		loginCase{measured(), "main", "agent", params, []any{"auth", "records", "auth-reader"}, 0}
 }
 
 func BenchmarkLogins(b *testing.B) {
@@ -98,6 +99,15 @@ func BenchmarkLogins(b *testing.B) {
 			}
 		}
 	}
+}
+
+// BenchmarkLoginsBesideRevocations compares two services, one of which refuses many names and identities.
+func BenchmarkLoginsBesideRevocations(b *testing.B) {
+	web, _ := loginCases()
+	few := newLoginRig(b, web, false)
+	web.revoked = timing.Size(10_000, 10)
+	many := newLoginRig(b, web, false)
+	timing.Turns(b, 15, timing.Ways{"none": few.loggingIn(few.real, 16), "many": many.loggingIn(many.real, 16)})
 }
 
 // BenchmarkLongLoginHeap samples the heap while one instance answers, and checks what its drain leaves.
@@ -151,6 +161,10 @@ func newLoginRig(b *testing.B, c loginCase, withRows bool) *loginRig {
 	}
 	if id := login.InboxParam(c.contract.Profiles[c.profile]); id != nil {
 		text = fmt.Appendf(text, "connection: {%s: \"{connect.user}\"}\n", id.Name)
+	}
+	text = append(text, "revoked:\n"...)
+	for i := range c.revoked {
+		text = fmt.Appendf(text, "- web.gone%d\n- web.gone%[1]d issuer=staff subject=id_2dgone%[1]d\n", i)
 	}
 	rules := must.Get(loader.Parse("logins.yaml", text, loader.Options{Loaded: c.contract, Space: c.space}))
 	r.Setup = calloutserver.New(true, rules.Space, rules.Topology.Name, rules.List[0].Account)

@@ -23,6 +23,7 @@ import (
 	yamledit "github.com/cotalctl/cotalctl/internal/base/yamledit"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/issuer"
 	"github.com/cotalctl/cotalctl/internal/core/keydir"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/identity"
@@ -43,7 +44,7 @@ type aepLoginsFlags struct {
 }
 
 func (f aepLoginsFlags) read() (text []byte, rules *login.Rules, err error) {
-	if text, err = source.ReadFile(f.Logins); err != nil {
+	if text, err = issuer.ReadFile(f.Logins); err != nil {
 		return nil, nil, exit.Failed(err, "cotalctl aep serve writes the first one; --logins names another")
 	}
 	if rules, err = f.parse(text); err != nil {

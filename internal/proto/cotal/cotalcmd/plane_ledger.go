@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/cli/app"
 	"github.com/cotalctl/cotalctl/internal/cli/flags"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/servicehandle"
 	"github.com/cotalctl/cotalctl/internal/core/space"
 	"github.com/cotalctl/cotalctl/internal/core/space/doctorinput"
@@ -154,4 +155,9 @@ func callOf(tokens []string) string {
 		command = ""
 	}
 	return strings.ReplaceAll(endpoint, "_", ".") + command
+}
+
+// Logins implements [app.Plane].
+func (Plane) Logins(c *contract.Contract, t *contract.Topology, space string) []byte {
+	return plane.LoginsFor(c, t, space)
 }

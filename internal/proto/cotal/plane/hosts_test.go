@@ -24,7 +24,7 @@ func TestHostCredentialsAreInTheLedger(t *testing.T) {
 	r, notes := newRig(t, "split"), new(strings.Builder)
 	env := *r.config.Env
 	env.Notes = notes
-	space.UsePlane(&env, EnterHosts)
+	space.UsePlane(&env, EnterHosts, nil)
 	unledgered := false
 	mint := func(keyFile string, ttl time.Duration) *minting.Minted {
 		return natstest.Must(minting.Mint(&env, minting.Request{Dir: r.config.Space.Dir, Profile: "inspector", KeyFile: keyFile, TTL: ttl,
@@ -51,7 +51,7 @@ func TestHostCredentialsAreInTheLedger(t *testing.T) {
 	natstest.OK(t, r.stop())
 	mint("", 3*time.Minute)
 	want(t, "the notes of a mint that takes the plane's place", notes.String(), "")
-	space.UsePlane(&env, nil)
+	space.UsePlane(&env, nil, nil)
 	unledgered = true
 	late := mint("", 3*time.Minute)
 	want(t, "a warning without a plane", strings.Contains(notes.String(), "enters it in the ledger later"), true)

@@ -117,6 +117,11 @@ func dutyRules(c *contract.Contract, t *contract.Topology) (rules []loginRule) {
 
 func audience(space string) string { return "cotal-" + space }
 
+// LoginsFor returns the logins file of a plane for a trial, in which its address does not matter.
+func LoginsFor(c *contract.Contract, t *contract.Topology, space string) []byte {
+	return loginsFile(c, t, space, "http://127.0.0.1")
+}
+
 // loginsFile returns a logins file that admits only the plane's login tokens.
 func loginsFile(c *contract.Contract, t *contract.Topology, space, url string) []byte {
 	text := fmt.Appendf(nil, loginsHead, c.Name, space, url, audience(space))

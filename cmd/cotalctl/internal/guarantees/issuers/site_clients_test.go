@@ -57,11 +57,16 @@ func (s *site) identityToken(id string) string {
 // from a refusal. So a slow refusal counts only the second time.
 func (s *site) logIn(at *node, with loginOptions) *nats.Conn {
 	s.t.Helper()
+	return s.logInAt(at.URL(), with)
+}
+
+func (s *site) logInAt(url string, with loginOptions) *nats.Conn {
+	s.t.Helper()
 	options := append(loginOptions{nats.NoReconnect(), nats.IgnoreDiscoveredServers(), connect.Quiet()}, with...)
 	began := time.Now()
-	nc, err := natstest.Dial(at.URL(), options...)
+	nc, err := natstest.Dial(url, options...)
 	if err != nil && time.Since(began) > time.Second {
-		nc, err = natstest.Dial(at.URL(), options...)
+		nc, err = natstest.Dial(url, options...)
 	}
 	refused := err != nil && (natserr.Is(err, nats.ErrAuthorization) || natserr.SlowLogin(err))
 	if refused {

@@ -34,6 +34,7 @@ type site struct {
 	dir     string
 	through []*node
 	timeout time.Duration
+	more    string // further flags
 }
 
 // The timeouts of commands that wait in vain. The longer is for one that must get other answers first, also on a busy machine.
@@ -90,7 +91,7 @@ func (s *site) mustRun(line string) outcome {
 // reach returns the flags by which a command reaches the servers. user is "" or "USER:PASSWORD@".
 func (s *site) reach(user string) string {
 	urls := slice.Map(s.through, func(n *node) string { return "nats://" + user + n.place.Address() })
-	return " --server " + strings.Join(urls, ",") + " --timeout " + s.timeout.String()
+	return " --server " + strings.Join(urls, ",") + " --timeout " + s.timeout.String() + s.more
 }
 
 const logsReady = `"msg":"ready"`

@@ -4,6 +4,7 @@ package issuers
 
 import (
 	"encoding/json"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,12 +40,13 @@ func fitSuite() suite {
 		{Name: "no usable key", Run: noUsableKey, NotApplicable: withoutOwnRules},
 		{Name: "name unlisted", Run: editReadmits(setup{}, `(?s)revoked:.*`), NotApplicable: withoutOwnRules},
 		{Name: "entry not required", Run: editReadmits(setup{entries: true}, `  must: .*\n`), NotApplicable: withoutOwnRules},
-		{Name: "edited condition of an entry", Run: editedCondition, NotApplicable: withoutOwnRules,
-			Gaps: guarantee.On("FIT, although a revoked person logs in", byOperator, byConf)},
+		{Name: "edited condition of an entry", Run: editedCondition, NotApplicable: withoutOwnRules},
+		{Name: "edited name", Run: editedName, NotApplicable: withoutOwnRules},
+		{Name: "rule against a grammar", Run: ruleAgainstGrammar, NotApplicable: withoutOwnRules},
+		{Name: "rules that would not load", Run: rulesWouldNotLoad, NotApplicable: withoutProcess},
 		{Name: "server without callout", Run: calloutOfEachServer, NotApplicable: guarantee.On("no file holds it", byMint, byList, byOperator, byPlane)},
 		{Name: "lost row", Run: lostRow, NotApplicable: withoutMatrix},
-		{Name: "row against an invariant", Run: rowAgainstInvariant, NotApplicable: guarantee.On("no process reads the matrix", byMint, byList, byConf),
-			Gaps: guarantee.On("FIT, although .* cannot log in", byOperator, byPlane)},
+		{Name: "row against an invariant", Run: rowAgainstInvariant, NotApplicable: guarantee.On("no process reads the matrix", byMint, byList, byConf)},
 		{Name: "reader loses its grant", Run: readerLosesGrant, NotApplicable: withoutOwnRules},
 		{Name: "plane loses a row", Run: planeLosesRow, NotApplicable: guarantee.On("it has no plane", byMint, byList, byOperator, byConf)},
 	}}
@@ -217,8 +219,58 @@ func editedCondition(t *guarantee.T, h harness) {
 	h.edit(loginsFile, `where: \{state: active\}`, "where: {team: ops}")
 	h.restartIssuer()
 	if len(h.logInAll(h.near(), alice)) > 0 {
-		h.wantNoticed(t, "a revoked person logs in", "revoked")
+		t.Violated("a revoked person logs in")
 	}
+	h.enter(h.admit("bob"), h.near())
+}
+
+// editedName names people by another claim, which no revocation has kept.
+func editedName(t *guarantee.T, h harness) {
+	alice := h.startWorking(setup{provider: true})
+	h.must(h.revoke(alice))
+	h.edit(loginsFile, `user: "\{sub\|token\}"`, `user: "{email|token}"`)
+	h.edit(loginsFile, `(issuers: \{|issuer: )people`, "${1}staff")
+	h.restartIssuer()
+	if len(h.logInAll(h.near(), alice)) > 0 {
+		t.Violated("a revoked person logs in")
+	}
+	if len(h.logInAll(h.near(), h.admit("bob"))) == 0 {
+		t.Fatal("nobody logs in")
+	}
+}
+
+// ruleAgainstGrammar narrows a parameter, so that no name fits it.
+func ruleAgainstGrammar(t *guarantee.T, h harness) {
+	alice := h.startFit(setup{})
+	h.edit(policyFile, `web: \{`, `${0}params: {user: "[0-9]+"}, `)
+	if plan := h.apply(); plan.code != exit.CodeFindings || !plan.says("rule WEB would admit nobody") {
+		t.Violated("the plan does not stop at the rule that admits nobody: %s", plan.text)
+	}
+	h.restartIssuer()
+	h.enter(alice, h.near())
+	h.must(h.applyByForce())
+	h.wantNoticed(t, "nobody of web can log in", "admits nobody by rule WEB")
+}
+
+func (h harness) applyByForce() outcome {
+	h.more = " --force"
+	defer func() { h.more = "" }()
+	return h.apply()
+}
+
+// rulesWouldNotLoad gives the profile a parameter that the rules do not fill.
+func rulesWouldNotLoad(t *guarantee.T, h harness) {
+	alice := h.startWorking(setup{tokensOnly: true})
+	if h.matrix {
+		h.editMatrix(agentProfile, `(?m)^agent:\n(?s:.*?)  params:\n`, "$0    desk: actor\n")
+		natstest.OK(t, os.Remove(h.path(matrixFolder+"/fixtures.yaml")))
+	} else {
+		h.edit(policyFile, `chat\.\{user\}`, "chat.{desk}")
+	}
+	if plan := h.apply(); plan.code != exit.CodeFindings || !plan.says("could not load") {
+		t.Violated("the run does not stop at rules that would not load: %s", plan.text)
+	}
+	h.enter(alice, h.near())
 }
 
 func lostRow(t *guarantee.T, h harness) {
@@ -236,14 +288,16 @@ func lostRow(t *guarantee.T, h harness) {
 	}
 }
 
-// rowAgainstInvariant lets agents publish outside their space. The team provisions that without an audit.
+// rowAgainstInvariant lets agents publish outside their space. The team provisions that without an audit, and by force.
 func rowAgainstInvariant(t *guarantee.T, h harness) {
 	alice := h.startFit(setup{matrix: true, tokensOnly: true})
 	h.editMatrix(agentRows, `\z`, "- {id: AGENT-NOTES, profile: agent, publish: notes.seen, class: direct}\n")
-	if h.apply().code != 0 {
-		return
+	if plan := h.apply(); plan.code != exit.CodeFindings || !plan.says("would admit nobody") {
+		t.Violated("the plan does not stop at the rule that admits nobody: %s", plan.text)
 	}
-	h.wantLoginOrNotice(t, alice, "invariant")
+	h.enter(alice, h.near())
+	h.must(h.applyByForce())
+	h.wantNoticed(t, "alice cannot log in", "admits nobody by rule AGENT.*invariant")
 }
 
 func readerLosesGrant(t *guarantee.T, h harness) {

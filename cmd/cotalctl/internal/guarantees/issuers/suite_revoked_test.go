@@ -310,8 +310,14 @@ func otherParams(t *guarantee.T, h harness) {
 	h.must(h.revoke(john))
 	h.wantOut(t, fill("{sub|token}"), john, nil)
 	h.must(h.doctor())
-	if !fill("staff-{sub}").says(john.name) {
-		t.Violated("john has another name, and the run does not say so")
+	h.wantOut(t, fill("staff-{sub}"), john, nil)
+
+	fill("{sub}")
+	jane := h.admit("jane-doe")
+	h.edit(loginsFile, `(?m)^revoked:\n`, "$0- "+jane.name+"\n") // as version 1.1.0 has listed her
+	h.wantOut(t, fill("{sub|token}"), jane, nil)
+	if !fill("staff-{sub}").says(jane.name) {
+		t.Violated("jane has another name, and the run does not say so")
 	}
-	h.wantNoticed(t, "john has another name", john.name)
+	h.wantNoticed(t, "jane has another name", jane.name)
 }
