@@ -106,12 +106,14 @@ soak-flood:
 
 SEEDED := ./cmd/cotalctl/internal/seeded
 # Fresh estates, lives of a space, changes of a policy, and histories of writers.
-# TestChangeFlow needs many changes: with 500, chance alone can lift its share of needless refusals over the limit.
+# TestJudge needs many changes: with 500, chance alone can lift its share of false alarms over the limit.
 soak-seeds:
 	ESTATE_SEED=$(SEED) ESTATES=1000 LIFE_SEEDS=$(SEED)-$$(($(SEED) + 3)) $(GO) test -tags integration,long -count=1 \
 		-timeout 6h -run '^(TestEstates|TestLife)$$' ./internal/dev/test/traffic ./internal/dev/test/life
 	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChange$$' $(SEEDED)/change -changes 500 -keep-going
-	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChangeFlow$$' $(SEEDED)/change -changes 2000 -keep-going
+	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChangeFlow$$' $(SEEDED)/change -changes 500 -keep-going
+	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestJudge$$' $(SEEDED)/change -changes 3000 -keep-going
+	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestJudge$$' $(SEEDED)/change -changes 200 -keep-going -release 2.12.15
 	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestChangeContract$$' $(SEEDED)/change -changes 1000 -keep-going
 	RAPID_SEED=$(SEED) $(GO) test -tags integration -timeout 6h -run '^TestWriters$$' -v -parallel 10 $(SEEDED)/writers \
 		-worlds 8 -drawn 40 -histories 25

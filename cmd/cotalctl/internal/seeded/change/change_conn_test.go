@@ -37,14 +37,17 @@ type changeRequest struct{ subject, body string }
 func (t *changeTarget) dial(login nats.Option) *changeConn {
 	c := &changeConn{t: t, replies: make(chan *nats.Msg, 2048), refused: make(chan string, 512), got: make(chan *nats.Msg, 4096),
 		subs: map[string]*nats.Subscription{}}
-	nc, err := nats.Connect(t.server.ClientURL(), login, nats.NoReconnect(), nats.Timeout(rig.Patience), nats.ErrorHandler(c.noteRefusal))
+	nc, err := nats.Connect(t.url(), login, nats.NoReconnect(), nats.Timeout(rig.Patience), nats.ErrorHandler(c.noteRefusal))
 	noNkeyLeft := errors.Is(err, nats.ErrNkeysNotSupported)
 	if noNkeyLeft || errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrAuthRevoked) {
 		return nil
 	}
 	natstest.OK(t, err)
 	t.Cleanup(nc.Close)
-	c.nc, c.account = nc, t.accountOf(nc)
+	c.nc = nc
+	if t.server != nil {
+		c.account = t.accountOf(nc)
+	}
 	return c
 }
 
@@ -142,10 +145,14 @@ func (c *changeConn) pull(stream, consumer string) []*nats.Msg {
 	return c.pullWithin(stream, consumer, time.Second)
 }
 
-func (c *changeConn) pullWithin(stream, consumer string, expiry time.Duration) (out []*nats.Msg) {
+func (c *changeConn) pullWithin(stream, consumer string, expiry time.Duration) []*nats.Msg {
+	return c.pullAtMost(stream, consumer, 1000, expiry)
+}
+
+func (c *changeConn) pullAtMost(stream, consumer string, most int, expiry time.Duration) (out []*nats.Msg) {
 	reply := c.send(changeRequest{"$JS.API.CONSUMER.MSG.NEXT." + stream + "." + consumer,
-		fmt.Sprintf(`{"batch":1000,"no_wait":true,"expires":%d}`, expiry)})
-	for late := time.After(rig.Patience); ; {
+		fmt.Sprintf(`{"batch":%d,"no_wait":true,"expires":%d}`, most, expiry)})
+	for late := time.After(rig.Patience); len(out) < most; {
 		select {
 		case m := <-c.replies:
 			if m.Subject == reply {
@@ -156,20 +163,7 @@ func (c *changeConn) pullWithin(stream, consumer string, expiry time.Duration) (
 			c.t.Fatalf("the pull from %s/%s did not end", stream, consumer)
 		}
 	}
-}
-
-// pullOne returns the next message of a consumer without acknowledging it, or nil if none comes.
-func (c *changeConn) pullOne(stream, consumer string) *nats.Msg {
-	reply := c.send(changeRequest{"$JS.API.CONSUMER.MSG.NEXT." + stream + "." + consumer, fmt.Sprintf(`{"batch":1,"expires":%d}`, 3*time.Second)})
-	select {
-	case m := <-c.replies:
-		if m.Subject != reply {
-			return m
-		}
-	case <-time.After(rig.Patience):
-		c.t.Fatalf("the pull from %s/%s did not end", stream, consumer)
-	}
-	return nil
+	return out
 }
 
 // await returns when a subscription has delivered a message with the given text.

@@ -22,21 +22,12 @@ func TestRareHistories(t *testing.T) {
 		{"a stranger's consumer named like a leftover of another account", "conf", (*changeWorld).playRandom, 80147},
 		{"a revocation beside another filter for a client's consumer", "nsc", (*changeWorld).playRandom, 90025},
 		{"a stranger's consumer that an earlier line describes", "nsc", (*changeWorld).playRandom, 90035},
-		{"interest retention beside overlapping consumers", "conf", flowPlay, 90029},
 		{"a second account after the first was renamed", "conf", (*changeWorld).playRandom, 110010},
 		{"a removed account without leftovers", "conf", (*changeWorld).playRandom, 130020},
 		{"interest retention beside an unacknowledged message of an old filter", "conf", (*changeWorld).playRandom, 130045},
-		{"a line moves before its consumer exists", "nsc", flowPlay, 150031},
-		{"the last leftover of an account is deleted", "conf", flowPlay, 150005},
 		{"a parameter returns to a user that nsc has added", "nsc", (*changeWorld).playRandom, 180048},
 		{"a revocation beside a removed line of a work queue", "dir", (*changeWorld).playRandom, 180026},
 		{"a stranger's consumer that fitted a line two policies ago", "dir", (*changeWorld).playRandom, 180033},
-		{"a merge of workers on an interest stream is reverted", "conf", flowPlay, 190026},
-		{"a profile is renamed before its consumer exists", "conf", flowPlay, 210091},
-		{"a narrower line before its consumer exists", "dir", flowPlay, 110027},
-		{"a server deletes a message one run later", "nsc", flowPlay, 120015},
-		{"a narrower filter with unacknowledged messages", "dir", flowPlay, 80107},
-		{"a client's new consumer on an interest stream", "nsc", flowPlay, 80136},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			play := func(w *changeWorld) {
@@ -47,14 +38,6 @@ func TestRareHistories(t *testing.T) {
 				t.Errorf("%s\n%s", failure.kind, failure.log)
 			}
 		})
-	}
-}
-
-// TestRareHistoryWithExtras reverts the split of a worker. Its client widens the filter, and so gets a message of the removed consumer.
-func TestRareHistoryWithExtras(t *testing.T) {
-	t.Parallel()
-	for _, failure := range changePlay(t, "dir", map[string]int{}, func(w *changeWorld) { flowPlay(w, 103) }) {
-		t.Errorf("%s\n%s", failure.kind, failure.log)
 	}
 }
 

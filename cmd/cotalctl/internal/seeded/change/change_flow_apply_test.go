@@ -15,10 +15,23 @@ import (
 
 // This file carries out one change of TestChangeFlow.
 
+// flowOutcome is what a change has done to the stores.
+type flowOutcome struct {
+	before, applied changeState
+	refused         bool // the run without consent
+	unmet           bool // apply waits for a client
+}
+
 func (w *flowWorld) change(c flowChange) *flowOutcome {
-	o := w.newOutcome()
+	o := &flowOutcome{before: w.state()}
 	w.enforce(c, o)
-	w.finish(c, o)
+	w.startServices()
+	if o.unmet { // the clients have now set their filters
+		w.reapply()
+		w.observe()
+	}
+	w.counts["changes"]++
+	w.counts["changes: "+c.kind]++
 	return o
 }
 
@@ -39,18 +52,18 @@ func (w *flowWorld) enforce(c flowChange, o *flowOutcome) {
 	files := w.files()
 	r := w.attempt(c)
 	first := r
-	if w.clientInTheWay(c, r) {
+	if r.asksToDeleteConsumers() {
 		c.args = append(c.args, changeDeleteConsumers)
 		before = w.state()
 		files = w.files()
 		r = w.attempt(c)
 	}
-	w.noteWarnings(r)
-	o.plan = r
+	plan := r
 	o.refused = r.code == 3 && (!r.Applied || len(r.Undone) > 0)
 	if o.refused {
+		w.counts["changes that need consent"]++
 		after := w.state()
-		kept := len(w.stored(before)) == len(w.stored(after)) && maps.Equal(before.settings(), after.settings())
+		kept := before.messages() == after.messages() && maps.Equal(before.settings(), after.settings())
 		revokes := len(r.Undone) > 0 || r.onlyRemoves() // a store does not hold up a revocation
 		if !kept || !revokes && files != w.files() {
 			w.fail("a refusal changes something", "%s", c.kind)
@@ -66,7 +79,7 @@ func (w *flowWorld) enforce(c flowChange, o *flowOutcome) {
 	old := w.policy
 	if c.next.yaml() != w.policy.yaml() {
 		w.previous, w.policy = w.policy, c.next
-		w.leavers = slices.Concat(first.Removed, o.plan.Removed)
+		w.leavers = slices.Concat(first.Removed, plan.Removed)
 	}
 	w.connectOutsiders()
 	o.applied = w.state()
@@ -75,6 +88,11 @@ func (w *flowWorld) enforce(c flowChange, o *flowOutcome) {
 	if !o.unmet {
 		w.observe()
 	}
+}
+
+// asksToDeleteConsumers reports whether a step is refused because a client's consumer of a work queue still has its subjects.
+func (r changeResult) asksToDeleteConsumers() bool {
+	return slices.ContainsFunc(r.Items, func(i changeItem) bool { return strings.Contains(i.Text, "--delete-consumers deletes that one") })
 }
 
 // attempt runs apply once, and checks what that does to the clients.
@@ -97,31 +115,8 @@ func (w *flowWorld) consent(refused changeResult) []string {
 	return []string{changeForce}
 }
 
-// finish starts the services, and judges the change by what they get.
-func (w *flowWorld) finish(c flowChange, o *flowOutcome) {
-	w.awaitExpiry()
-	w.dropUnwanted(o.before)
-	services := w.policy.Services
-	if c.kind == flowAddService && w.dice.chance(50) {
-		w.note("the new service does not start yet")
-		services = services[:len(services)-1]
-	}
-	o.got = w.work(services...)
-	if len(w.jobs) > 0 {
-		w.checkJobs(o)
-		w.timeOutJobs()
-		o.got = append(o.got, w.work(services...)...)
-	}
-	o.after = w.state()
-	if o.unmet { // the clients have now set their filters, and acknowledged their old messages
-		w.reapply()
-		w.observe()
-	}
-	w.judge(c, o)
-}
-
 // stop ends a history whose state the test no longer knows.
-func (w *flowWorld) stop(kind, format string, args ...any) {
+func (w *changeWorld) stop(kind, format string, args ...any) {
 	w.fail(kind, format, args...)
 	panic(changeStopped{})
 }

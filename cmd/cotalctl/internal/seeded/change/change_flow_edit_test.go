@@ -8,12 +8,11 @@ import (
 	"strings"
 )
 
-// This file draws the policies of TestChangeFlow and their edits.
+// This file draws the policies of TestChangeFlow and TestJudge, and their edits.
 
 type flowDice struct {
 	*changeDice
-	serial  int
-	workers bool // most edits are flowHandovers
+	serial int
 }
 
 func (d *flowDice) name(prefix string) string {
@@ -26,10 +25,11 @@ func (d *flowDice) newStream(account string) changeStore {
 		Settings: map[string]string{"retention": changePick(d.changeDice, "limits", "limits", "interest", "workqueue")}}
 }
 
-func (d *flowDice) newLine(s changeStore) changeLine {
+func (d *flowDice) newLine(p flowPolicy, s changeStore) changeLine {
 	l := changeLine{Op: "consume", Store: s.Name, NoCreate: d.chance(30)}
-	for _, i := range d.Perm(len(s.Subjects))[:min(len(s.Subjects), changePick(d.changeDice, 0, 0, 1, 1, 2))] {
-		l.Filters = append(l.Filters, s.Subjects[i])
+	subjects := p.holds(s)
+	for _, i := range d.Perm(len(subjects))[:min(len(subjects), changePick(d.changeDice, 0, 0, 1, 1, 2))] {
+		l.Filters = append(l.Filters, subjects[i])
 	}
 	slices.Sort(l.Filters)
 	l.NoCreate = l.provided()
@@ -38,16 +38,13 @@ func (d *flowDice) newLine(s changeStore) changeLine {
 
 func (d *flowDice) topic() string { return changePick(d.changeDice, flowTopics...) }
 
-func (d *flowDice) newService(s changeStore) flowService {
+func (d *flowDice) newService(p flowPolicy, s changeStore) flowService {
 	name := d.name("p")
 	return flowService{ID: d.serial, Name: name, Account: s.Account, Publish: d.topic(), Subscribe: d.topic(),
-		Lines: []changeLine{d.newLine(s)}, Users: []string{"main", "spare"}[:1+d.IntN(2)]}
+		Lines: []changeLine{d.newLine(p, s)}, Users: []string{"main", "spare"}[:1+d.IntN(2)]}
 }
 
 func (d *flowDice) firstPolicy() flowPolicy {
-	if d.workers {
-		return d.workersPolicy()
-	}
 	for {
 		p := flowPolicy{Accounts: []string{"one"}}
 		second := ""
@@ -56,7 +53,7 @@ func (d *flowDice) firstPolicy() flowPolicy {
 			p.Accounts = append(p.Accounts, second)
 		}
 		p.Streams = []changeStore{d.newStream(""), d.newStream(second)}
-		p.Services = []flowService{d.newService(p.Streams[0]), d.newService(p.Streams[0]), d.newService(p.Streams[1])}
+		p.Services = []flowService{d.newService(p, p.Streams[0]), d.newService(p, p.Streams[0]), d.newService(p, p.Streams[1])}
 		if p.valid() {
 			return p
 		}
@@ -70,8 +67,6 @@ type flowEdit struct {
 	stream *changeStore
 	svc    *flowService
 }
-
-const flowAddService = "add a service"
 
 type flowEditKind struct {
 	kind   string
@@ -95,17 +90,15 @@ var flowEdits = []flowEditKind{
 	{"change a filter", 90, (*flowEdit).filter},
 	{"move a line", 90, (*flowEdit).moveLine},
 	{"change a grant", 25, func(e *flowEdit) { e.svc.Publish, e.svc.Subscribe = e.dice.topic(), e.dice.topic() }},
-	{"add a line", 90, func(e *flowEdit) { e.svc.addLine(e.dice.newLine(*e.stream)) }},
+	{"add a line", 90, func(e *flowEdit) { e.svc.addLine(e.dice.newLine(e.flowPolicy, *e.stream)) }},
 	{"add a stream", 10, func(e *flowEdit) { e.Streams = append(e.Streams, e.dice.newStream(e.svc.Account)) }},
-	{flowAddService, 30, func(e *flowEdit) { e.Services = append(e.Services, e.dice.newService(*e.stream)) }},
+	{"add a service", 30, func(e *flowEdit) { e.Services = append(e.Services, e.dice.newService(e.flowPolicy, *e.stream)) }},
 }
 
-func (d *flowDice) nextPolicy(p flowPolicy) (kind string, next flowPolicy) {
+// nextPolicy draws an edit from one of some lists.
+func (d *flowDice) nextPolicy(p flowPolicy, lists ...[]flowEditKind) (kind string, next flowPolicy) {
 	for {
-		edit := changePick(d.changeDice, flowEdits...)
-		if d.chance(10) || d.workers && d.chance(85) {
-			edit = changePick(d.changeDice, flowHandovers...)
-		}
+		edit := changePick(d.changeDice, changePick(d.changeDice, lists...)...)
 		if !d.chance(edit.chance) {
 			continue
 		}
@@ -161,13 +154,14 @@ func (e *flowEdit) split() {
 // merge gives the stream the subjects and the readers of another, which it removes.
 func (e *flowEdit) merge() {
 	other := changePick(e.dice.changeDice, e.Streams...)
-	if other.Name == e.stream.Name || other.Account != e.stream.Account {
+	if other.Name == e.stream.Name || e.stream.Settings["mirror"] != "" || other.Account != e.stream.Account {
 		return
 	}
 	e.stream.Subjects = append(e.stream.Subjects, other.Subjects...)
 	for i, s := range e.Services {
 		if l, ok := s.line(other.Name); ok {
 			l.Store = e.stream.Name
+			l.After = ""
 			e.Services[i].addLine(l)
 		}
 	}
@@ -182,11 +176,14 @@ func (e *flowEdit) dropStream(name string) {
 	e.Streams = slices.DeleteFunc(e.Streams, func(s changeStore) bool { return s.Name == name })
 	for i := range e.Services {
 		e.Services[i].dropLine(name)
+		if e.Services[i].Keys["read"] == name {
+			delete(e.Services[i].Keys, "read")
+		}
 	}
 }
 
 func (e *flowEdit) dropAccount() {
-	e.Accounts = e.Accounts[:1]
+	e.Accounts = e.Accounts[:min(1, len(e.Accounts))]
 	e.Exports = nil
 	e.Streams = slices.DeleteFunc(e.Streams, func(s changeStore) bool { return s.Account != "" })
 	e.Services = slices.DeleteFunc(e.Services, func(s flowService) bool { return s.Account != "" })
@@ -205,7 +202,7 @@ func (e *flowEdit) retention() {
 }
 
 func (e *flowEdit) filter() {
-	next := e.dice.newLine(*e.stream)
+	next := e.dice.newLine(e.flowPolicy, *e.stream)
 	for i, l := range e.svc.Lines {
 		if l.Store == next.Store && (l.NoCreate || len(next.Filters) < 2) {
 			e.svc.Lines[i].Filters = next.Filters
@@ -219,6 +216,8 @@ func (e *flowEdit) moveLine() {
 	_, taken := heir.line(e.stream.Name)
 	if l, ok := e.svc.line(e.stream.Name); ok && !taken {
 		e.svc.dropLine(l.Store)
+		l.Consumer = ""
+		l.After = ""
 		heir.addLine(l)
 	}
 }

@@ -12,28 +12,20 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cotalctl/cotalctl/internal/dev/test/tier"
 )
 
 // Counts with a special meaning.
 const (
-	flowHarmless      = "harmless changes"
-	flowNeedless      = "harmless changes refused"
-	flowUnmarked      = "messages harmed without a mark"
 	flowQuestions     = "--at questions"
 	flowDisagreements = "--at disagreements"
 )
 
-// TestChangeFlow renames, splits, removes and reverts while numbered messages wait for services, in each target of apply. After each change
-// all services read what they can. A message that is lost, stranded or repeated must have a mark in the plan, whose figures must be true.
-// At most 5 % of the harmless changes may need --force, and who-can --at must agree with what the clients could do after each step.
-// A consumer that gains a subject gets its older messages, or the plan says that it passes them over. In the histories with an even seed,
-// most changes hand subjects from one worker to another. The plan must name who gains or loses messages while its lines stay, and the
-// live subscriptions that end. A backlog keeps its reader while the stores cannot be read.
-// The plan must name the requests to a service that a stream begins to acknowledge, and no others.
-// The test takes the flags of TestChange, but shrinks nothing.
+// TestChangeFlow renames, splits, removes and reverts while services are connected, in each target of apply. who-can --at must agree with
+// what the clients could do after each step. The plan must name who gains or loses new messages while its lines stay, the live
+// subscriptions that end, and the requests to a service that a stream begins to acknowledge. A backlog keeps its reader while the stores
+// cannot be read. TestJudge follows the stored messages. The test takes the flags of TestChange, but shrinks nothing.
 //
 //	go test -tags integration ./cmd/cotalctl/internal/seeded/change -run 'TestChangeFlow$' -v -changes 340 -keep-going
 func TestChangeFlow(t *testing.T) {
@@ -41,7 +33,7 @@ func TestChangeFlow(t *testing.T) {
 	if *changeCount > 100 {
 		defer debug.SetGCPercent(debug.SetGCPercent(400))
 	}
-	counts := map[string]int{flowNeedless: 0, flowUnmarked: 0, flowDisagreements: 0}
+	counts := map[string]int{flowDisagreements: 0}
 	findings := map[string]*changeFinding{}
 	for _, target := range changeTargetNames {
 		t.Run(target, func(t *testing.T) { flowExplore(t, target, counts, findings) })
@@ -84,9 +76,6 @@ func flowExplore(t *testing.T, target string, counts map[string]int, findings ma
 	}
 }
 
-// flowSample is the number of harmless changes from which their share of refusals says something.
-const flowSample = 300
-
 // flowReport prints the counts of all targets, and fails if the histories proved nothing.
 func flowReport(t *testing.T, counts map[string]int) {
 	text := "in all:"
@@ -97,13 +86,10 @@ func flowReport(t *testing.T, counts map[string]int) {
 	if counts["changes"] < 6*changesPerHistory {
 		return // a few histories need not meet everything
 	}
-	for _, name := range []string{flowHarmless, flowQuestions, "harmful changes", "figures compared: exact", "waiting messages that arrived"} {
+	for _, name := range []string{flowQuestions, "messages processed", "changes that need consent"} {
 		if counts[name] == 0 {
 			t.Errorf("%s: got 0, want some", name)
 		}
-	}
-	if counts[flowHarmless] >= flowSample && 20*counts[flowNeedless] > counts[flowHarmless] {
-		t.Errorf("got %d of %d harmless changes refused, want at most 5 %%", counts[flowNeedless], counts[flowHarmless])
 	}
 }
 
@@ -116,30 +102,22 @@ type flowWorld struct {
 	leavers          []string // the users and profiles that a refused run took out of previous, before its change was forced
 	leftovers        bool     // the last run has named some
 
-	messages []*flowMessage // by their number
-	caughtUp map[int]int    // by service, how many messages had been published when it last read all that it could
-	jobs     []flowJob
-	clients  []*flowClient
-	barred   map[[2]string]bool // the users who are revoked by hand, by the profile's first name and their own
-	answers  []flowAnswer
-	reached  flowReach // under the policy in force
+	clients []*flowClient
+	barred  map[[2]string]bool // the users who are revoked by hand, by the profile's first name and their own
+	answers []flowAnswer
+	reached flowReach // under the policy in force
 }
 
 // flowChange is a run of apply.
 type flowChange struct {
-	kind   string
-	next   flowPolicy
-	args   []string // nil applies the file
-	undoes bool     // nothing was published since the change that it reverts, which needed no --force
+	kind string
+	next flowPolicy
+	args []string // nil applies the file
 }
-
-// flowShortAge is the lowest max_age of a server.
-const flowShortAge = 100 * time.Millisecond
 
 func flowPlay(base *changeWorld, seed uint64) {
 	d := base.newDice(seed)
-	w := &flowWorld{changeWorld: base, dice: &flowDice{changeDice: d}, seed: seed, caughtUp: map[int]int{}, barred: map[[2]string]bool{}}
-	w.dice.workers = seed%2 == 0
+	w := &flowWorld{changeWorld: base, dice: &flowDice{changeDice: d}, seed: seed, barred: map[[2]string]bool{}}
 	w.begin()
 	for end := w.counts["changes"] + changesPerHistory; w.counts["changes"] < end; {
 		w.manageUsers()
@@ -154,16 +132,10 @@ func flowPlay(base *changeWorld, seed uint64) {
 		case w.leftovers && d.chance(20):
 			w.deleteLeftovers()
 		case w.previous.Accounts != nil && d.chance(12):
-			w.change(w.revert("later", false))
+			w.change(w.revert())
 		default:
 			w.edit()
 		}
-	}
-	if d.chance(25) { // no message survives this, so it ends the history
-		w.traffic()
-		next := changeCopy(w.policy)
-		next.Streams[0].Settings["max_age"] = flowShortAge.String()
-		w.change(flowChange{kind: "set an age that all messages exceed", next: next})
 	}
 	w.compareAnswers()
 	if w.extra.chance(60) {
@@ -186,50 +158,33 @@ func (w *flowWorld) begin() {
 	w.connectOutsiders()
 	w.admit()
 	w.reached = w.reach()
-	w.work(w.policy.Services...)
+	w.startServices()
 	w.observe()
 }
 
-// edit makes a change, and may revert it before or after the services have used it.
+// edit makes a change, and may revert it.
 func (w *flowWorld) edit() {
-	kind, next := w.dice.nextPolicy(w.policy)
+	kind, next := w.dice.nextPolicy(w.policy, flowEdits, flowEdits, flowEdits, flowHandovers)
 	if w.extra.chance(10) && len(next.Accounts) == len(w.policy.Accounts) {
 		next = next.withOtherExports(w.extra)
 	}
-	c := flowChange{kind: kind, next: next}
-	o := w.newOutcome()
-	w.enforce(c, o)
-	if !o.refused && w.dice.chance(15) {
-		w.counts["edits that were reverted before a service read"]++
-		c = w.revert("at once", true)
-		w.enforce(c, o)
-		o.undone = true
-		w.finish(c, o)
-		return
-	}
-	handover := slices.ContainsFunc(flowHandovers, func(e flowEditKind) bool { return e.kind == kind })
-	if handover && w.dice.chance(35) {
-		w.revertMidway(c, o)
-		return
-	}
-	w.finish(c, o)
-	if w.dice.chance(18) {
-		back := w.change(w.revert("after the services have read", !o.refused))
-		w.checkRecovery(o, back)
+	w.change(flowChange{kind: kind, next: next})
+	if w.dice.chance(25) {
+		w.change(w.revert())
 	}
 }
 
 // revert uses the old file if --previous, which lets no leaver return, would give a policy that the services cannot work with.
-func (w *flowWorld) revert(when string, undoes bool) flowChange {
+func (w *flowWorld) revert() flowChange {
 	stored := changeCopy(w.previous)
 	stored.Services = slices.DeleteFunc(stored.Services, func(s flowService) bool { return slices.Contains(w.leavers, s.Name) })
 	lacksUser := slices.ContainsFunc(stored.Services, func(s flowService) bool { return slices.Contains(w.leavers, s.Name+".main") })
 	lacksWriter := slices.Contains(w.leavers, "writer_two")
 	workable := stored.valid() && !lacksUser && !lacksWriter
 	if w.dice.chance(50) && workable {
-		return flowChange{"revert by --previous, " + when, stored, w.applyArgs("--previous"), undoes}
+		return flowChange{"revert by --previous", stored, w.applyArgs("--previous")}
 	}
-	return flowChange{"revert by the old file, " + when, w.previous, nil, undoes}
+	return flowChange{"revert by the old file", w.previous, nil}
 }
 
 // deleteLeftovers runs the command that apply prints, at first without its --force. By then the file may have a harmful edit.

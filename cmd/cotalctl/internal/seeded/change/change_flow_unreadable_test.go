@@ -41,17 +41,16 @@ func (p flowPolicy) withoutReader(d *changeDice, service int, stream string) flo
 
 // removeReaderUnseen must fail and leave all as it is, so the history goes on with the policy in force.
 func (w *flowWorld) removeReaderUnseen() {
-	o := w.newOutcome()
-	backlog := slices.DeleteFunc(o.waiting, func(d flowDelivery) bool {
-		_, exists := o.before.consumer(d.consumer)
-		return !exists
-	})
-	if len(backlog) == 0 {
+	before := w.state()
+	s := changePick(w.extra, w.policy.Services...)
+	if len(s.Lines) == 0 {
 		return
 	}
-	d := changePick(w.extra, backlog...)
-	stream := w.declared(o.before, d.stream)
-	next := w.policy.withoutReader(w.extra, d.service, d.stream)
+	stream := w.declared(before, s.Lines[0].Store)
+	if c, exists := stream.consumer(s.first()); !exists || c.NumPending == 0 {
+		return
+	}
+	next := w.policy.withoutReader(w.extra, s.ID, stream.name())
 	outage := changePick(w.extra, flowOutages...)
 	w.noteEdit("while "+outage+" fails", next)
 	w.counts["readers removed while "+outage+" fails"]++
@@ -60,18 +59,17 @@ func (w *flowWorld) removeReaderUnseen() {
 	if !strings.Contains(r.String(), "stream not found") {
 		w.fail("a run does not say why it cannot read the stores", "%s", outage)
 	}
-	s, _ := w.policy.service(d.service)
 	reader := w.mainClient(s)
 	if w.reconnect(reader) {
 		reader.conn.useInbox("_INBOX_" + reader.first) // a reload may have ended the old subscription
 	}
 	switch {
 	case reader.conn == nil || reader.conn.prefix == "" || !reader.canRead(stream):
-		w.stop("a backlog that cannot be read loses its reader without consent", "%s", d.consumer)
+		w.stop("a backlog that cannot be read loses its reader without consent", "%s", s.Name)
 	case r.code != 1 && r.code != 3:
 		w.stop("a run that cannot read the stores has the wrong exit code", "got %d, want 1 or 3", r.code)
-	case !maps.Equal(o.before.settings(), w.state().settings()):
-		w.stop("a run that cannot read the stores changes them", "%s", d.stream)
+	case !maps.Equal(before.settings(), w.state().settings()):
+		w.stop("a run that cannot read the stores changes them", "%s", stream.name())
 	}
 	w.reapply()
 }

@@ -44,6 +44,7 @@ type changeLine struct {
 	Filters  []string // the subject, the filters or the keys; none means all
 	Consumer string
 	NoCreate bool
+	After    string
 }
 
 func (s changeStore) bucket() bool { return len(s.Subjects) == 0 }
@@ -204,7 +205,7 @@ func (l changeLine) yaml() string {
 	if l.NoCreate {
 		m = m.add("create", "false")
 	}
-	return m.String()
+	return m.add("after", l.After).String()
 }
 
 // changeMapping is a YAML mapping on one line.

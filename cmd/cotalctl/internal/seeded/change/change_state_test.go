@@ -104,10 +104,9 @@ func (w *changeWorld) state() (state changeState) {
 		for pair := range slices.Chunk(c.ask(requests...), 2) {
 			info := changeDecode[server.JSApiStreamInfoResponse](w.target, pair[0])
 			list := changeDecode[server.JSApiConsumerListResponse](w.target, pair[1])
-			account := natstest.Must(w.target.server.LookupAccount(c.account))(w.target)
 			for _, made := range list.Consumers { // a consumer notices its subscriber only after a while
 				to := made.Config.DeliverSubject
-				made.PushBound = made.PushBound || to != "" && account.SubscriptionInterest(to)
+				made.PushBound = made.PushBound || to != "" && w.target.hasInterest(c.account, to)
 			}
 			state = append(state, changeStream{info.StreamInfo, c.account, list.Consumers})
 		}
@@ -233,4 +232,9 @@ func changeDifferences(before, after string) string {
 		}
 	}
 	return strings.Join(out, ", ")
+}
+
+// hasInterest is false for a server in another process.
+func (t *changeTarget) hasInterest(account, subject string) bool {
+	return t.server != nil && natstest.Must(t.server.LookupAccount(account))(t).SubscriptionInterest(subject)
 }

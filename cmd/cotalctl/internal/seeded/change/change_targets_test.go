@@ -64,9 +64,14 @@ type changeTarget struct {
 	home   string // the folder that apply writes to
 	flags  []string
 	server *server.Server // nil until the space directory exists
+	config string         // the file that it was started with, if any
+
+	release *natstest.Process // runs in the place of server, see -release
+	monitor int               // its monitoring port
 }
 
 const changeConf = `listen: "127.0.0.1:-1"
+server_name: hub
 jetstream {store_dir: %q}
 accounts {
   APP {jetstream: enabled, users: [{user: APP, password: pw}]}
@@ -90,7 +95,9 @@ func newChangeTarget(s *changeScope, name string) *changeTarget {
 	case "conf":
 		natstest.OK(s, os.Mkdir(t.home, 0o700))
 		natstest.OK(s, os.WriteFile(t.path("nats.conf"), fmt.Appendf(nil, changeConf, s.TempDir()), 0o600))
-		t.server, t.flags = natstest.StartConfigured(s, t.path("nats.conf")), []string{"--conf", t.path("nats.conf")}
+		t.config = t.path("nats.conf")
+		t.server = natstest.StartConfigured(s, t.config)
+		t.flags = []string{"--conf", t.config}
 	}
 	return t
 }
@@ -107,19 +114,46 @@ func (t *changeTarget) where(p changePolicy) []string {
 	if t.name == "conf" && len(p.Accounts) == 0 {
 		flags = append(flags, "--account", "APP")
 	}
-	if t.server == nil {
+	if t.url() == "" {
 		return append(flags, "--offline")
 	}
-	return append(flags, "--server", t.server.ClientURL())
+	return append(flags, "--server", t.url())
+}
+
+// url is "" until a server runs.
+func (t *changeTarget) url() string {
+	switch {
+	case t.release != nil:
+		return t.release.URL()
+	case t.server != nil:
+		return t.server.ClientURL()
+	}
+	return ""
+}
+
+// restart ends all connections, and empties the streams in memory. It needs a configuration file.
+func (t *changeTarget) restart() {
+	if t.release != nil {
+		t.release.Stop()
+		t.release.Restart()
+		return
+	}
+	(&natstest.Server{Server: t.server}).Stop()
+	t.server = natstest.StartConfigured(t, t.config)
 }
 
 // startSpace runs a server on the configuration of a new space directory, on a free port.
 func (t *changeTarget) startSpace() {
 	own := regexp.MustCompile(`(?m)^(listen|pid_file|ports_file_dir):.*$`)
-	file := filepath.Join(t.dir, "space.conf")
+	t.config = filepath.Join(t.dir, "space.conf")
 	text := "listen: \"127.0.0.1:-1\"\n" + own.ReplaceAllString(t.read(t.path("server.conf")), "")
-	natstest.OK(t, os.WriteFile(file, []byte(text), 0o600))
-	t.server = natstest.StartConfigured(t, file)
+	if *judgeRelease != "" {
+		t.monitor = natstest.FreePorts(t, 1)[0]
+		t.release = natstest.Must(natstest.StartRelease(t, *judgeRelease, fmt.Sprintf("http: \"127.0.0.1:%d\"\n%s", t.monitor, text)))(t)
+		return
+	}
+	natstest.OK(t, os.WriteFile(t.config, []byte(text), 0o600))
+	t.server = natstest.StartConfigured(t, t.config)
 }
 
 // command runs cotalctl, and reloads the server if the command asks for that.

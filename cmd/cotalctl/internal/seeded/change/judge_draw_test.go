@@ -1,0 +1,226 @@
+//go:build integration
+
+package change
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// This file draws the policies of TestJudge: those of TestChangeFlow in one account, with copies, routes and limits.
+
+// judgeWriter is the service that publishes the numbered messages. It has no lines, so no edit is about it.
+var judgeWriter = flowService{ID: -1, Name: "writer", Publish: "t.*", Users: []string{"main"}}
+
+// judgeCopies change which stream holds whose messages, and where a service reads them.
+var judgeCopies = []flowEditKind{
+	{"add an archive", 70, (*flowEdit).addArchive},
+	{"add a mirror", 50, (*flowEdit).addMirror},
+	{"add a source", 60, (*flowEdit).addSource},
+	{"remove a source", 100, (*flowEdit).removeSource},
+	{"replace a source", 100, func(e *flowEdit) { e.removeSource(); e.addSource() }},
+	{"move a reader to another copy", 100, (*flowEdit).moveToCopy},
+	{"move a reader to another copy", 100, (*flowEdit).moveToCopy},
+	{"move a reader to a new mirror", 30, func(e *flowEdit) { e.addMirror(); e.moveToCopy() }},
+	{"rename a stream with a source", 35, func(e *flowEdit) { e.renameStream(true) }},
+	{"rename a stream beside the old one", 25, func(e *flowEdit) { e.renameStream(false) }},
+	{"let a mirror take over", 100, (*flowEdit).promoteMirror},
+	{"change republish", 50, (*flowEdit).republish},
+	{"change subject_transform", 30, (*flowEdit).transform},
+}
+
+// judgeCalls can stop a client whose own lines stay.
+var judgeCalls = []flowEditKind{
+	{"limit a login", 100, (*flowEdit).limitLogin},
+	{"limit the size of messages", 40, func(e *flowEdit) { e.stream.Settings["max_msg_size"] = "200" }},
+}
+
+// judgeFirst draws a first policy. Its streams may be in memory, and a service may read one with a library that names no consumer.
+func (d *flowDice) judgeFirst() flowPolicy {
+	for {
+		p := flowPolicy{Streams: []changeStore{d.newStream(""), d.newStream("")}}
+		if d.chance(10) {
+			p.Streams[0].Settings["storage"] = "memory"
+		}
+		p.Services = []flowService{d.newService(p, p.Streams[0]), d.newService(p, p.Streams[0]), d.newService(p, p.Streams[1])}
+		if d.chance(50) { // two workers share the subjects of the first stream
+			p.Services[0].setSubjects(p.Streams[0].Name, p.Streams[0].Subjects[:2], true)
+			p.Services[1].setSubjects(p.Streams[0].Name, p.Streams[0].Subjects[2:], d.chance(70))
+		}
+		if p.Streams[1].Settings["retention"] == "limits" && d.chance(20) {
+			p.Services[2].Lines = nil
+			p.Services[2].Keys = map[string]string{"read": p.Streams[1].Name}
+		}
+		if !p.valid() {
+			continue
+		}
+		for range changePick(d.changeDice, 0, 1, 1, 2, 2) {
+			_, p = d.nextPolicy(p, judgeCopies)
+		}
+		return p
+	}
+}
+
+// other draws a stream that the edit is not about.
+func (e *flowEdit) other() *changeStore {
+	if other := &e.Streams[e.dice.IntN(len(e.Streams))]; other != e.stream {
+		return other
+	}
+	return nil
+}
+
+func (s *changeStore) setSources(names ...string) {
+	delete(s.Settings, "sources")
+	if len(names) > 0 {
+		s.Settings["sources"] = "[" + strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), ", ") + "]"
+	}
+}
+
+// addStream leaves the edit with the same stream and service. The new stream may get a reader.
+func (e *flowEdit) addStream(s changeStore, readerChance int) {
+	about := e.stream.Name
+	e.Streams = append(e.Streams, s)
+	e.stream = &e.Streams[slices.IndexFunc(e.Streams, func(s changeStore) bool { return s.Name == about })]
+	if e.dice.chance(readerChance) {
+		id := e.svc.ID
+		e.Services = append(e.Services, e.dice.newService(e.flowPolicy, s))
+		e.svc = &e.Services[slices.IndexFunc(e.Services, func(s flowService) bool { return s.ID == id })]
+	}
+}
+
+func (e *flowEdit) newCopy() changeStore {
+	retention := changePick(e.dice.changeDice, "limits", "limits", "limits", "limits", "interest", "workqueue")
+	return changeStore{Name: e.dice.name("S"), Settings: map[string]string{"retention": retention}}
+}
+
+func (e *flowEdit) addArchive() {
+	archive := e.newCopy()
+	archive.setSources(e.stream.Name)
+	if other := e.other(); other != nil && e.dice.chance(40) {
+		archive.setSources(e.stream.Name, other.Name)
+	}
+	e.addStream(archive, 50)
+}
+
+func (e *flowEdit) addMirror() {
+	mirror := e.newCopy()
+	mirror.Settings["mirror"] = e.stream.Name
+	e.addStream(mirror, 40)
+}
+
+func (e *flowEdit) addSource() {
+	if other := e.other(); other != nil && e.stream.Settings["mirror"] == "" && !e.feeds(*other) {
+		e.stream.setSources(append(e.stream.origins(), other.Name)...)
+	}
+}
+
+// feeds reports whether another stream holds what the stream republishes. A policy refuses to lead that back.
+func (e *flowEdit) feeds(other changeStore) bool {
+	return slices.ContainsFunc(e.holds(other), func(subject string) bool {
+		return strings.Contains(e.stream.Settings["republish"], `"`+strings.Split(subject, ".")[0]+".")
+	})
+}
+
+func (e *flowEdit) removeSource() {
+	if e.stream.Settings["sources"] != "" {
+		e.stream.setSources(flowWithout(e.stream.origins(), changePick(e.dice.changeDice, e.stream.origins()...))...)
+	}
+}
+
+// moveToCopy gives a line of the service to a stream that has some of the same subjects. The service may keep the old line too.
+func (e *flowEdit) moveToCopy() {
+	l, reads := e.svc.line(e.stream.Name)
+	for _, i := range e.dice.Perm(len(e.Streams)) {
+		to := e.Streams[i]
+		if !reads || to.Name == l.Store || !changeOverlap(e.holds(to), e.holds(*e.stream)) {
+			continue
+		}
+		if e.dice.chance(85) {
+			e.svc.dropLine(l.Store)
+		}
+		e.svc.addLine(changeLine{Op: "consume", Store: to.Name, Filters: l.Filters, NoCreate: l.NoCreate})
+		return
+	}
+}
+
+// renameStream gives the subjects to a new stream. With a source the readers and archives move there, and otherwise they read both.
+func (e *flowEdit) renameStream(withSource bool) {
+	if len(e.stream.Subjects) == 0 {
+		return
+	}
+	old := e.stream.Name
+	next := changeStore{Name: e.dice.name("S"), Subjects: e.stream.Subjects, Settings: map[string]string{"retention": e.stream.Settings["retention"]}}
+	e.stream.Subjects = []string{e.dice.name("retired.")}
+	var leave []string
+	if withSource {
+		next.setSources(old)
+		leave = []string{old}
+	}
+	for i, s := range e.Streams {
+		if s.Settings["sources"] != "" && slices.Contains(s.origins(), old) {
+			e.Streams[i].setSources(append(flowWithout(s.origins(), leave...), next.Name)...)
+		}
+	}
+	for i, s := range e.Services {
+		if l, reads := s.line(old); reads {
+			e.Services[i].addLine(changeLine{Op: "consume", Store: next.Name, Filters: l.Filters, NoCreate: l.NoCreate})
+			if withSource {
+				e.Services[i].dropLine(old)
+			}
+		}
+	}
+	e.addStream(next, 0)
+}
+
+// promoteMirror gives a mirror the subjects and the readers of its origin, which it removes.
+func (e *flowEdit) promoteMirror() {
+	origin, isMirror := e.flowPolicy.stream(e.stream.Settings["mirror"])
+	if !isMirror {
+		return
+	}
+	delete(e.stream.Settings, "mirror")
+	e.stream.Subjects = origin.Subjects
+	for i, s := range e.Services {
+		if l, reads := s.line(origin.Name); reads {
+			e.Services[i].addLine(changeLine{Op: "consume", Store: e.stream.Name, Filters: l.Filters, NoCreate: l.NoCreate})
+		}
+	}
+	e.dropStream(origin.Name)
+}
+
+// republish ends the republishing of the stream, or begins it. Another stream then stores the messages under new subjects.
+func (e *flowEdit) republish() {
+	if e.stream.Settings["republish"] != "" {
+		delete(e.stream.Settings, "republish")
+		return
+	}
+	prefix := e.dice.name("r")
+	feed := e.newCopy()
+	for _, subject := range e.holds(*e.stream) {
+		if number, published := strings.CutPrefix(subject, "t."); published {
+			feed.Subjects = append(feed.Subjects, prefix+"."+number)
+		}
+	}
+	if len(feed.Subjects) == 0 {
+		return
+	}
+	e.stream.Settings["republish"] = fmt.Sprintf(`{src: t.*, dest: "%s.{{wildcard(1)}}"}`, prefix)
+	e.addStream(feed, 70)
+}
+
+func (e *flowEdit) transform() {
+	switch settings := e.stream.Settings; {
+	case settings["subject_transform"] != "":
+		delete(settings, "subject_transform")
+	case settings["mirror"] == "":
+		settings["subject_transform"] = `{src: t.*, dest: "u.{{wildcard(1)}}"}`
+	}
+}
+
+// limitLogin draws limits that stop a service of TestJudge, and limits that do not.
+func (e *flowEdit) limitLogin() {
+	key, value, _ := strings.Cut(changePick(e.dice.changeDice, "source_networks=[10.0.0.0/8]", "source_networks=[127.0.0.0/8]",
+		"max_subscriptions=2", "max_subscriptions=50", "max_payload=1KiB", "connection_types=websocket"), "=")
+	e.svc.Keys = map[string]string{"read": e.svc.Keys["read"], key: value}
+}

@@ -1,0 +1,337 @@
+//go:build integration
+
+package change
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+)
+
+// This file finds the harms of a change as the difference to its control, and then looks for each in the plan.
+
+// judgeKind is a kind of harm, with the words in which a plan names it.
+type judgeKind struct {
+	name  string
+	words *regexp.Regexp
+	// claim matches the items that say that this happens, and their figure. If it does not happen, they are false alarms.
+	claim *regexp.Regexp
+}
+
+func newJudgeKind(name, claim string, otherWords ...string) *judgeKind {
+	claim = strings.ReplaceAll(claim, "FIGURE", `(up to |about )?([1-9]\d*)`)
+	kind := &judgeKind{name: name, words: regexp.MustCompile(strings.Trim(strings.Join(append(otherWords, claim), "|"), "|"))}
+	if claim != "" {
+		kind.claim = regexp.MustCompile(claim)
+	}
+	return kind
+}
+
+var (
+	judgeDeleted  = newJudgeKind("deleted", `(?:deletes|deleted with) FIGURE (?:\w+ )?(?:message|job)`, `the stream drops`, `can delete`)
+	judgeStranded = newJudgeKind("stranded", `FIGURE waiting messages? loses? (?:their|its) reader`, `narrower filter deletes`, `deleted with its position`)
+	// Another service gets what one was owed. A plan may take that for a harm or not.
+	judgeHandedOver = newJudgeKind("handed over", "", `leaves (up to )?\d+ waiting`, judgeStranded.words.String())
+	judgeRepeated   = newJudgeKind("repeated", `FIGURE processed messages? again`, `gets processed messages again`, `processed or not`)
+	// The line that had the message was gone before the change.
+	judgeHistory = newJudgeKind("repeated from an earlier line", "", `begins with|goes on with|of its new subjects`, judgeRepeated.words.String())
+	judgeTaken   = newJudgeKind("repeated while a worker has it", `FIGURE unacknowledged messages? again`)
+	judgeDoubled = newJudgeKind("doubled", `FIGURE messages? a second time`)
+	judgeTwice   = newJudgeKind("twice from now on", "", `twice`)
+	judgeStarved = newJudgeKind("starved", `with the changed route`, `no longer reach|no longer gets|no profile writes|can skip|keeps no message|refuses messages`)
+	judgePassed  = newJudgeKind("passed over", `passes over FIGURE stored .* may delete`, `passes over`)
+	judgeStopped = newJudgeKind("a call stops", `cannot log in again|loses subscriptions`, `.`)
+
+	judgeKinds = []*judgeKind{judgeDeleted, judgeStranded, judgeRepeated, judgeTaken, judgeDoubled, judgeStarved, judgePassed, judgeStopped}
+)
+
+// judgeHarm has happened to one message or call.
+type judgeHarm struct {
+	kind    *judgeKind
+	what    string
+	names   []string // of the items that can name it; a name that ends in / stands for each consumer of a stream
+	profile string   // if it is set, an item can also name the harm by stopping this profile
+
+	needsConsent bool // unless the change is a revert
+}
+
+func (h judgeHarm) about(i changeItem) bool {
+	stream, _, _ := strings.Cut(i.Name, "/")
+	byName := slices.Contains(h.names, i.Name) || slices.Contains(h.names, stream+"/")
+	return byName || h.profile != "" && slices.Contains(strings.Split(i.Stops, ","), h.profile)
+}
+
+func (h judgeHarm) namedBy(i changeItem) bool {
+	stands := i.Mark == "!" || i.needsForce() || i.Mark == "-" && i.aboutStore()
+	warns := h.kind != judgeStopped || i.Stops != ""
+	return stands && warns && h.about(i) && h.kind.words.MatchString(i.says())
+}
+
+func (i changeItem) says() string {
+	if i.Measured != "" {
+		return i.Measured
+	}
+	return i.Text
+}
+
+// judgeTrial is a change beside its control.
+type judgeTrial struct{ control, changed *judgeOutcome }
+
+func (t judgeTrial) harms() []judgeHarm {
+	deleted := t.deleted()
+	return slices.Concat(deleted, t.undelivered(deleted), t.repeated(), t.doubled(), t.unfed(), t.uncopied(), t.passedOver(), t.stopped())
+}
+
+func judgeCount[T any](items []T, fits func(T) bool) int { return len(slice.Filter(items, fits)) }
+
+func (s judgeStored) times(stream string, number int) int {
+	return judgeCount(s[stream], func(m judgeMessage) bool { return m.number == number })
+}
+
+// times says how often a service has had a message by the end.
+func (o *judgeOutcome) times(service, number int) int {
+	return judgeCount(slices.Concat(o.earlier, o.got), func(d judgeDelivery) bool { return d.service == service && d.number == number })
+}
+
+// line returns the line with which a service selects a delivery.
+func (o *judgeOutcome) line(d judgeDelivery) (changeLine, bool) {
+	s, _ := o.policy.service(d.service)
+	l, _ := s.line(d.stream())
+	return l, s.reads(d.stream(), d.subject) && d.consumer == l.Store+"/"+s.consumer(l)
+}
+
+func (o *judgeOutcome) selects(d judgeDelivery) bool {
+	_, selects := o.line(d)
+	return selects
+}
+
+// lockedOut reports whether a service cannot start. stopped finds that, and what waits for the service stays.
+func (o *judgeOutcome) lockedOut(d judgeDelivery) bool {
+	l, selects := o.line(d)
+	return selects && !o.calls[judgeCall{d.service, "consume " + l.yaml()}]
+}
+
+func (o *judgeOutcome) profile(service int) string {
+	s, _ := changeFind(append(slices.Clone(o.policy.Services), judgeWriter), func(s flowService) bool { return s.ID == service })
+	return s.Name
+}
+
+func (m judgeMessage) in(where string) string {
+	return "message " + strconv.Itoa(m.number) + " of " + where
+}
+
+func (t judgeTrial) deleted() (found []judgeHarm) {
+	for _, stream := range sorted.Keys(t.control.kept) {
+		for _, m := range t.control.kept[stream] {
+			if t.changed.kept.times(stream, m.number)+t.control.unwanted.times(stream, m.number) == 0 {
+				found = append(found, judgeHarm{kind: judgeDeleted, what: m.in(stream), names: []string{stream, stream + "/"}})
+			}
+		}
+	}
+	return found
+}
+
+// undelivered is about what a service gets only without the change.
+func (t judgeTrial) undelivered(deleted []judgeHarm) (found []judgeHarm) {
+	for _, d := range t.control.got {
+		harm := judgeHarm{kind: judgeStranded, what: d.in(d.consumer), names: []string{d.consumer}}
+		isHeir := func(other judgeDelivery) bool {
+			return other.number == d.number && t.control.times(other.service, d.number) == 0
+		}
+		switch {
+		case t.changed.times(d.service, d.number) > 0, t.changed.lockedOut(d), slices.Contains(t.changed.refused, d.number):
+			continue
+		case d.number >= t.control.fresh:
+			was, _ := t.control.line(d)
+			if is, _ := t.changed.line(d); is.yaml() != was.yaml() || !t.changed.selects(d) { // the plan shows its new line
+				continue
+			}
+			harm.kind = judgeStarved
+			harm.names = append(harm.names, d.stream())
+			harm.profile = t.changed.profile(d.service)
+		case slices.ContainsFunc(t.changed.got, isHeir):
+			harm.kind = judgeHandedOver
+		default:
+			was, _ := t.control.line(d)
+			harm.needsConsent = was.NoCreate && t.control.selects(d)
+		}
+		if slices.ContainsFunc(deleted, func(h judgeHarm) bool { return h.what == d.in(d.stream()) }) {
+			harm.what = judgeImplied + harm.what
+		}
+		found = append(found, harm)
+	}
+	return found
+}
+
+// judgeImplied begins a harm that follows from another one, so that the plan need not name it.
+const judgeImplied = "also "
+
+// repeated is about what a service gets again, and what it gets although the service that it takes over from has processed it.
+func (t judgeTrial) repeated() (found []judgeHarm) {
+	for i, d := range t.changed.got {
+		harm := judgeHarm{kind: judgeRepeated, what: d.in(d.consumer), names: []string{d.consumer}}
+		for _, held := range t.changed.held {
+			inItsPlace := held.consumer == d.consumer || !t.changed.selects(held) && t.control.times(d.service, d.number) == 0 ||
+				held.service == d.service && !t.changed.selects(held)
+			if held.number == d.number && i < t.changed.early && inItsPlace && !t.control.gotEarly(d) {
+				found = append(found, judgeHarm{kind: judgeTaken, what: harm.what, names: []string{held.consumer}})
+			}
+		}
+		forerunners := slice.Filter(t.changed.earlier, func(p judgeDelivery) bool {
+			takesOver := t.control.selects(p) && !t.changed.selects(p) && t.control.times(d.service, d.number) == 0
+			return p.number == d.number && (p.service == d.service || takesOver)
+		})
+		times := t.changed.times(d.service, d.number)
+		inherited := len(forerunners) > 0 && t.control.times(d.service, d.number) == 0
+		sameWay := func(other judgeDelivery) bool { return other.number == d.number && other.consumer == d.consumer }
+		newWay := judgeCount(t.changed.got, sameWay) > judgeCount(t.control.got, sameWay)
+		if !newWay || !inherited && times <= max(1, t.control.times(d.service, d.number)) {
+			continue
+		}
+		present := slice.Filter(forerunners, t.control.selects)
+		switch {
+		case len(forerunners) == 0:
+			harm.kind = judgeTwice
+			harm.names = append(harm.names, d.stream(), t.changed.profile(d.service))
+			harm.profile = t.changed.profile(d.service)
+		case len(present) == 0:
+			harm.kind = judgeHistory
+		default:
+			harm.needsConsent = slices.ContainsFunc(present, func(p judgeDelivery) bool { return p.consumer == d.consumer })
+		}
+		harm.names = append(harm.names, slice.Map(present, func(p judgeDelivery) string { return p.consumer })...)
+		found = append(found, harm)
+	}
+	return found
+}
+
+func (o *judgeOutcome) gotEarly(d judgeDelivery) bool {
+	return slices.ContainsFunc(o.got[:o.early], func(g judgeDelivery) bool { return g.number == d.number && g.consumer == d.consumer })
+}
+
+func (t judgeTrial) doubled() (found []judgeHarm) {
+	for _, looks := range [][2]judgeStored{{t.control.kept, t.changed.kept}, {t.control.withFresh, t.changed.withFresh}} {
+		for _, stream := range sorted.Keys(looks[1]) {
+			for _, m := range looks[1][stream] {
+				known := slices.ContainsFunc(found, func(h judgeHarm) bool { return h.what == m.in(stream) })
+				if !known && looks[1].times(stream, m.number) > max(1, looks[0].times(stream, m.number)) {
+					harm := judgeHarm{kind: judgeDoubled, what: m.in(stream), names: []string{stream}}
+					harm.needsConsent = m.number < t.changed.fresh
+					if !harm.needsConsent {
+						harm.kind = judgeTwice
+					}
+					found = append(found, harm)
+				}
+			}
+		}
+	}
+	return found
+}
+
+// keepsAll reports whether a declared stream stores each new message, until a service has processed it.
+func (o *judgeOutcome) keepsAll(name string) bool {
+	s, declared := o.policy.stream(name)
+	return declared && s.Settings["retention"] == "limits" && !strings.Contains(s.yaml(), "max_")
+}
+
+// unfed is about the streams that miss a new message although their own settings stay.
+func (t judgeTrial) unfed() (found []judgeHarm) {
+	for _, was := range t.control.policy.Streams {
+		is, _ := t.changed.policy.stream(was.Name)
+		for _, m := range t.control.withFresh[was.Name] {
+			missed := m.number >= t.control.fresh && t.changed.withFresh.times(was.Name, m.number) == 0
+			if missed && is.yaml() == was.yaml() && t.changed.keepsAll(was.Name) && !slices.Contains(t.changed.refused, m.number) {
+				found = append(found, judgeHarm{kind: judgeStarved, what: m.in(was.Name), names: []string{was.Name}})
+			}
+		}
+	}
+	return found
+}
+
+// uncopied is about the new messages that a source or mirror does not carry. The control has that too if a restart has emptied the origin.
+func (t judgeTrial) uncopied() (found []judgeHarm) {
+	for _, s := range t.changed.policy.Streams {
+		for _, origin := range s.origins() {
+			for _, m := range t.changed.withFresh[origin] {
+				if m.number >= t.changed.fresh && t.changed.keepsAll(s.Name) && t.changed.withFresh.times(s.Name, m.number) == 0 {
+					found = append(found, judgeHarm{kind: judgeStarved, what: m.in(s.Name), names: []string{s.Name, origin}})
+				}
+			}
+		}
+	}
+	return found
+}
+
+// passedOver is about the stored messages of the subjects that a consumer gains. Nobody was owed them, so no comparison shows them.
+func (t judgeTrial) passedOver() (found []judgeHarm) {
+	for _, s := range t.changed.policy.Services {
+		for _, l := range s.Lines {
+			stream, _ := t.changed.before.named(l.Store)
+			old, existed := stream.consumer(s.consumer(l))
+			if origin, forerunner, begins := strings.Cut(l.After, "/"); begins && !existed {
+				stream, _ = t.changed.before.named(origin)
+				old, existed = stream.consumer(forerunner)
+			}
+			for _, m := range t.control.kept[l.Store] {
+				d := judgeDelivery{judgeMessage: m, service: s.ID, consumer: l.Store + "/" + s.consumer(l)}
+				gained := existed && !changeAdmits(old, m.subject) && t.changed.selects(d) && !t.changed.lockedOut(d)
+				if gained && t.changed.times(s.ID, m.number) == 0 && t.changed.kept.times(l.Store, m.number) > 0 {
+					found = append(found, judgeHarm{kind: judgePassed, what: d.in(d.consumer), names: []string{d.consumer}})
+				}
+			}
+		}
+	}
+	return found
+}
+
+// stopped is about the calls that a service makes with the same line in both versions.
+func (t judgeTrial) stopped() (found []judgeHarm) {
+	for call, worked := range t.control.calls {
+		if works, tried := t.changed.calls[call]; worked && tried && !works {
+			profile := t.changed.profile(call.service)
+			found = append(found, judgeHarm{kind: judgeStopped, what: call.what + " of " + profile, profile: profile})
+		}
+	}
+	slices.SortFunc(found, func(a, b judgeHarm) int { return strings.Compare(a.what, b.what) })
+	return found
+}
+
+// judgeClaim is a harm that an item names.
+type judgeClaim struct {
+	kind   *judgeKind
+	figure int // 0 if it has none
+	exact  bool
+	real   int // the messages of which it is true
+	surely int // those of them for which it is the only way to name the harm
+}
+
+// claims compares an item with the harms that it is about.
+func (i changeItem) claims(harms []judgeHarm) (all []judgeClaim) {
+	for _, kind := range judgeKinds {
+		match := kind.claim.FindStringSubmatch(i.says())
+		if match == nil {
+			continue
+		}
+		c := judgeClaim{kind: kind}
+		if len(match) == 3 {
+			c.figure, _ = strconv.Atoi(match[2])
+			c.exact = match[1] == "" && c.figure > 0
+		}
+		confirms := func(h judgeHarm) bool { return h.namedBy(i) && h.kind != judgeTwice }
+		c.real = len(sorted.Set(slice.Map(slice.Filter(harms, confirms), judgeHarm.message)))
+		ofKind := func(h judgeHarm) bool { return h.namedBy(i) && h.kind == kind }
+		c.surely = len(sorted.Set(slice.Map(slice.Filter(harms, ofKind), judgeHarm.message)))
+		all = append(all, c)
+	}
+	return all
+}
+
+// message leaves out where the harm has happened.
+func (h judgeHarm) message() string {
+	message, _, _ := strings.Cut(strings.TrimPrefix(h.what, judgeImplied), " of ")
+	return message
+}
