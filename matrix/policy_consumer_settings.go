@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/source"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // consumerSettings are the keys of a consume line that apply gives to the consumer.
@@ -52,6 +53,33 @@ func (c *policyConsumer) readSettings(m source.Map) {
 	}
 }
 
+const keyAfter = "after"
+
+// readAfter reads the consumer at whose position this one begins. Its stream may have left the policy.
+func (c *policyConsumer) readAfter(m source.Map) {
+	if !m.Has(keyAfter) {
+		return
+	}
+	n := m.Get(keyAfter)
+	stream, name, _ := strings.Cut(n.Text(), "/")
+	if declared := c.owner.policy.stores[stream]; declared != nil {
+		stream = declared.onServer
+	}
+	isName := func(text string) bool { return subject.IsToken(text) && !strings.ContainsAny(text, `/\{}`) }
+	switch {
+	case !isName(stream) || !isName(name):
+		n.Wrong("a stream and a consumer, such as ORDERS/billing")
+	case c.create:
+		n.Reject("after is only for a consumer that apply creates", "add create: false, or set the start in the program")
+	case !c.standing():
+		n.Reject("apply cannot set after in domain "+c.store.domain, "remove it")
+	case stream == c.store.onServer && name == c.name:
+		n.Reject("a consumer cannot begin after itself", "name the consumer whose work it takes over")
+	default:
+		c.after = stream + "/" + name
+	}
+}
+
 func delay(n source.Node) any {
 	d := n.Reporting(nil).Duration()
 	if d < time.Millisecond {
@@ -79,6 +107,31 @@ func (p *policy) addConsumerSettings(in *contract.Contract) {
 			maps.Copy(config, c.settings)
 			config["metadata"] = map[string]any{contract.StatedMark: strings.Join(stated, " ")}
 		}
+		for _, c := range slice.Filter(st.consumers, (*policyConsumer).standing) {
+			c.complete(in, cmp.Or(first[c.id()], c).settings)
+		}
+	}
+}
+
+// complete marks where a consumer begins. Unless a line states max_ack_pending, the server chooses it within the limits of the account.
+func (c *policyConsumer) complete(in *contract.Contract, settings map[string]any) {
+	config := in.Consumers[c.id()].Config
+	if settings["max_ack_pending"] == nil {
+		delete(config, "max_ack_pending")
+	}
+	if c.after == "" {
+		return
+	}
+	marks, _ := config["metadata"].(map[string]any)
+	switch {
+	case in.Resources[c.store.name].Config["retention"] == "workqueue":
+		c.at.Reject("a consumer of a work queue begins with the jobs that are left", "remove after")
+	case marks[contract.AfterMark] != nil && marks[contract.AfterMark] != c.after:
+		c.at.Reject(fmt.Sprintf("consumer %s of stream %s has another after in another line", c.name, c.store.name), "write it in one of the lines")
+	case marks == nil:
+		config["metadata"] = map[string]any{contract.AfterMark: c.after}
+	default:
+		marks[contract.AfterMark] = c.after
 	}
 }
 

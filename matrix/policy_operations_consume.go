@@ -23,6 +23,7 @@ type policyConsumer struct {
 	raw     bool     // named below "rows"
 
 	settings map[string]any // see consumerSettings
+	after    string         // see readAfter
 }
 
 func (c *policyConsumer) perHolder() bool { return strings.Contains(c.name, "{") }
@@ -30,7 +31,7 @@ func (c *policyConsumer) perHolder() bool { return strings.Contains(c.name, "{")
 var consumerName = lazy.Regexp("^" + wordExpr + "((__" + placeholderExpr + ")*|(__" + wordExpr + ")*)$")
 
 func (pr *policyProfile) consume(n source.Node) {
-	m, stream := mapOr(n, append([]string{"stream", "filter", "consumer", "create"}, consumerSettings...)...)
+	m, stream := mapOr(n, append([]string{"stream", "filter", "consumer", "create", keyAfter}, consumerSettings...)...)
 	st, filters := pr.open(n, stream, kindStream), pr.filters(m.Get("filter"), createdByClient(m))
 	if st == nil || len(filters) == 0 {
 		return
@@ -49,6 +50,7 @@ func (pr *policyProfile) consume(n source.Node) {
 		return
 	}
 	c.readSettings(m)
+	c.readAfter(m)
 	st.consumers = append(st.consumers, c)
 	for _, s := range filters {
 		pr.reads = append(pr.reads, policyRead{n, st, s})

@@ -24,6 +24,7 @@ type LiveUser struct {
 
 	Subscriptions []subject.Entry // only from [Link.Subscribers]
 	Release       string          // the version of its server
+	IP, Type      string          // see [census.Connection]
 }
 
 // Values for the last argument of [Link.Connections].
@@ -67,6 +68,8 @@ func usersOf(all []census.Connection) (out []LiveUser) {
 		}
 		user.Client = c.Client
 		user.Release = c.Release
+		user.IP = c.IP
+		user.Type = c.Type
 		user.Subscriptions = c.Entries()
 		out = append(out, user)
 	}

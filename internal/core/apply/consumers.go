@@ -5,8 +5,10 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/lazy"
+	"github.com/cotalctl/cotalctl/internal/base/problem"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -17,6 +19,8 @@ type Consumer struct {
 	Name     string   // "" if the client chooses it; it may have placeholders
 	Filters  []string // empty for the whole stream
 	Standing bool     // apply creates it
+	After    string   // STREAM/NAME of the consumer at whose position it begins, or ""
+	Pos      problem.Pos
 }
 
 // Reach returns the subjects that the filters can select for some user.
@@ -98,8 +102,9 @@ func Consumers(c *contract.Contract) (all []Consumer) {
 			if one := cmp.Or(op.Filter, declared.Filter); one != nil {
 				filters = []contract.Template{*one}
 			}
+			after, _ := resources.Config(declared.Config).Metadata()[contract.AfterMark].(string)
 			all = append(all, Consumer{p.Name, declared.Resource, declared.Name.Source,
-				slice.Map(filters, func(t contract.Template) string { return t.Source }), declared.Standing})
+				slice.Map(filters, func(t contract.Template) string { return t.Source }), declared.Standing, after, row.Pos})
 		}
 	}
 	return all

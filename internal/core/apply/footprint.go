@@ -28,6 +28,7 @@ type footprint struct {
 	consumers, readers     []claim // a reader may use any consumer of its stream
 	listers                []claim // the readers with a filter that may also list those consumers
 	streams, captures      []claim // of the stores that the policy manages
+	borrowed               []claim // the stores that it declares and does not manage
 	stored                 []claim // the subjects of all its stores
 	rollups, keyWriters    []claim // the managed stores that allow rollups; the profiles that may write only some keys of a bucket
 }
@@ -78,6 +79,9 @@ func footprintOf(p Placed) (f footprint, err error) {
 	for _, s := range sorted.Values(all.byID) {
 		for _, captured := range s.captures {
 			add(&f.stored, s.stream, s.account, string(captured))
+		}
+		if s.Unmanaged && s.Domain == "" {
+			add(&f.borrowed, s.stream, s.account, s.stream)
 		}
 		if s.Unmanaged || s.Domain != "" {
 			continue

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -19,8 +20,8 @@ type Placed struct {
 }
 
 // Clashes compares a policy with the others in its target. A clash that this run would cause must be confirmed. One that the applied
-// version already has is only shown, so that it holds up no revocation.
-func Clashes(old, next Placed, others []Placed) (items []Item, err error) {
+// version already has is only shown, so that it holds up no revocation. So is who uses a store that leaves the policy or is in deleted.
+func Clashes(old, next Placed, others []Placed, deleted []string) (items []Item, err error) {
 	if len(others) == 0 {
 		return nil, nil
 	}
@@ -34,6 +35,9 @@ func Clashes(old, next Placed, others []Placed) (items []Item, err error) {
 		if err != nil {
 			return nil, err
 		}
+		for _, stream := range slice.Filter(theirs.borrowed, func(c claim) bool { return leaves(c, was, is, next, deleted) }) {
+			items = append(items, theirs.dependence(stream))
+		}
 		known := was.clashes(theirs)
 		for item := range is.clashes(theirs) {
 			if known[item] {
@@ -44,6 +48,24 @@ func Clashes(old, next Placed, others []Placed) (items []Item, err error) {
 	}
 	slices.SortFunc(items, func(a, b Item) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Text, b.Text)) })
 	return items, nil
+}
+
+// leaves reports whether a run takes a stream that another policy declares out of its own policy, or deletes it.
+func leaves(stream claim, was, is footprint, next Placed, deleted []string) bool {
+	_, name := StoreName(stream.text)
+	isDeleted := slices.Contains(deleted, name) && slices.Contains(sorted.Values(next.Accounts), stream.account)
+	return isDeleted || slices.Contains(was.streams, stream) && !slices.Contains(is.streams, stream)
+}
+
+// dependence says that a policy declares a stream which it does not manage, and which of its profiles read that.
+func (f footprint) dependence(stream claim) Item {
+	item := Item{Mark: Look, Effect: Note, Text: "policy " + f.policy + " declares it too, and cannot work without it"}
+	item.Kind, item.Name = StoreName(stream.text)
+	reads := func(c claim) bool { return c.account == stream.account && strings.HasPrefix(c.text, stream.text+".") }
+	if readers := slice.Filter(slices.Concat(f.consumers, f.readers), reads); readers != nil {
+		item.Text += " (read by " + Names(sorted.Set(slice.Map(readers, func(c claim) string { return c.by }))) + ")"
+	}
+	return item
 }
 
 func (f footprint) clashes(other footprint) map[Item]bool {

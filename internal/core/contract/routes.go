@@ -91,3 +91,6 @@ func HeldWithin(c *Contract, r *Resource, captured func(*Resource) []subject.Pat
 	narrowed := func(origin *Resource) []subject.Pattern { return subject.Common(captured(origin), relevant...) }
 	return subject.Common(Held(c, r, narrowed), filter)
 }
+
+// AfterMark is the metadata key under which a consumer of a policy names, as STREAM/CONSUMER, the one at whose position it begins.
+const AfterMark = "cotalctl.after"

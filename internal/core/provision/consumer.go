@@ -67,6 +67,11 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	}
 	if p.space.Contract.Policy {
 		p.policyDurable(&a, stream, declared, actual)
+		if actual == nil {
+			if err := p.startAfter(ctx, &a, stream, declared); err != nil {
+				return err
+			}
+		}
 	} else if actual != nil {
 		verb = "update"
 		decideConsumer(&a, resources.DiffConsumer(actual.Config, declared))
@@ -74,6 +79,9 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	a.Durable = cmp.Or(a.Durable, &jsplan.Durable{Declared: declared, Actual: actual, Next: declared})
 	if flaw := consumerFlaw(declared, p.store(stream).Next()); flaw != "" && (a.Action == Create || a.Action == Update) {
 		a.refuse("the server does not accept a consumer with " + flaw)
+	}
+	if a.Action == Create || a.Action == Update {
+		p.refuseBesideCopy(&a, stream)
 	}
 	p.actions = append(p.actions, a)
 	return nil

@@ -48,9 +48,9 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 		return
 	}
 	next := refiltered(actual.Config, declared)
-	lost, gained := resources.Uncovered(actual.Config.Filters(), next.Filters()), resources.Uncovered(next.Filters(), actual.Config.Filters())
+	d.CompareFilters(store)
 	for _, change := range filterChanges(actual.Config, next) {
-		if lost+gained != "" || !strings.HasPrefix(change, "filter_subject") {
+		if d.Narrows || d.Widens || !strings.HasPrefix(change, "filter_subject") {
 			a.Diff = append(a.Diff, change)
 		}
 	}
@@ -61,8 +61,6 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 		return
 	}
 	d.Next = next
-	d.Widens = gained != ""
-	d.Rewinds = d.Widens && retention == "workqueue" && canRewind(actual)
 	if d.Rewinds {
 		a.Needs = []string{pauseRequest(stream, actual.Name), resetRequest(stream, actual.Name)}
 	}
@@ -70,7 +68,8 @@ func (p *planner) policyDurable(a *Action, stream string, declared resources.Con
 	if marked && len(a.Diff) == 0 && slices.Equal(resources.Stated(actual.Config), resources.Stated(next)) {
 		a.Action = None
 	}
-	if d.Narrows, d.Rank = lost != "", 2; d.Narrows == (retention == "workqueue") {
+	d.Rank = 2
+	if d.Narrows == (retention == "workqueue") {
 		d.Rank = 1
 	}
 	needs := a.Needs

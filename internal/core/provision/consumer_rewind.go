@@ -10,7 +10,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
-	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -22,10 +21,6 @@ const (
 	rewindPause = time.Minute
 	ackPatience = 2 * time.Second // for the workers to finish what they hold
 )
-
-func canRewind(c *jsplan.ConsumerInfo) bool {
-	return serverfacts.ResetsConsumers.HoldsOn(fmt.Sprint(c.Config.Metadata()["_nats.ver"]))
-}
 
 func pauseRequest(stream, name string) string { return "CONSUMER.PAUSE." + stream + "." + name }
 func resetRequest(stream, name string) string { return "CONSUMER.RESET." + stream + "." + name }

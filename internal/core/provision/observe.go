@@ -2,6 +2,7 @@ package provision
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -107,17 +108,32 @@ func (s *Session) FirstSince(ctx context.Context, account, stream string, since 
 	return first
 }
 
-// HoldsNoneAfter reports whether a stream is known to have no message of some subjects after a sequence.
-func (s *Session) HoldsNoneAfter(ctx context.Context, account, stream string, seq uint64, subjects []string) (none bool) {
-	const mostRequests = 64
-	if len(subjects) > mostRequests {
-		return false
-	}
+// Search asks for the first message of some subjects after a sequence.
+type Search struct {
+	After    uint64
+	Subjects []string
+}
+
+// NoMessage is the answer to a [Search] that finds none.
+const NoMessage = math.MaxUint64
+
+// FirstAfter returns a sequence or NoMessage for each search of a stream, or 0 if that is not known. It sends a limited number of requests.
+func FirstAfter(ctx context.Context, s *Session, account, stream string, searches []Search) []uint64 {
+	requestsLeft := 256
+	firsts := make([]uint64, len(searches))
 	s.search(ctx, account, stream, func(find finder) {
-		none = !slices.ContainsFunc(subjects, func(p string) bool {
-			_, err := find(map[string]any{"seq": seq + 1, "next_by_subj": p})
-			return jsapi.CodeOf(err) != jsapi.CodeNoMessage
-		})
+		for i, search := range searches {
+			if len(search.Subjects) > requestsLeft {
+				continue
+			}
+			requestsLeft -= len(search.Subjects)
+			firsts[i] = NoMessage
+			for _, p := range search.Subjects {
+				if seq, err := find(map[string]any{"seq": search.After + 1, "next_by_subj": p}); jsapi.CodeOf(err) != jsapi.CodeNoMessage {
+					firsts[i] = min(firsts[i], seq) // 0 after an error
+				}
+			}
+		}
 	})
-	return none
+	return firsts
 }

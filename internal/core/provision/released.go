@@ -22,6 +22,11 @@ type Risk struct {
 // Drift counts the actions that repair something.
 func (p *Plan) Drift() int { return len(slice.Filter(p.Actions, Action.Repairs)) }
 
+// HoldsNoneAfter reports whether a stream is known to have no message of some subjects after a sequence.
+func (s *Session) HoldsNoneAfter(ctx context.Context, account, stream string, seq uint64, subjects []string) (none bool) {
+	return FirstAfter(ctx, s, account, stream, []Search{{seq, subjects}})[0] == NoMessage
+}
+
 // MayHoldAfter is the opposite of [Session.HoldsNoneAfter].
 func (s *Session) MayHoldAfter(ctx context.Context, account, stream string, seq uint64, subjects []subject.Pattern) bool {
 	return !s.HoldsNoneAfter(ctx, account, stream, seq, slice.Map(subjects, func(p subject.Pattern) string { return string(p) }))

@@ -77,7 +77,9 @@ type planner struct {
 
 	resources []*contract.Resource     // those of the account, sorted by id
 	stores    map[string]*jsplan.Store // by stream
-	listed    bool                     // the actions have all streams of the account
+
+	forerunners map[string]map[string][]jsplan.ConsumerInfo // the consumers of the streams that an after names
+	listed      bool                                        // the actions have all streams of the account
 }
 
 // turnTo makes p.conn fit for the name of an [Action], unless it is nil.

@@ -46,11 +46,17 @@ func noteUndeclared(s *jsplan.Store, declared resources.Config) {
 
 // unstated names the settings that move messages, and that a stream would lose by its adoption.
 func unstated(s *jsplan.Store) string {
+	if s.Ownership != jsplan.Adopted {
+		return ""
+	}
 	var lost []string
 	for _, c := range s.Changes {
-		if s.Ownership == jsplan.Adopted && s.Declared[c.Field] == nil && jsmodel.Stream.Of(c.Field).Access == jsmodel.Routes {
+		if s.Declared[c.Field] == nil && jsmodel.Stream.Of(c.Field).Access == jsmodel.Routes {
 			lost = append(lost, c.Field)
 		}
+	}
+	if lost == nil {
+		lost = unstatedOrigins(s)
 	}
 	return strings.Join(lost, " and ")
 }
@@ -82,13 +88,19 @@ func (p *planner) policyResources(ctx context.Context) error {
 	p.indexStores()
 	p.releaseSubjects(declared)
 	p.handOverSubjects()
+	p.refuseCycles()
+	p.endMirrorsLate()
 	return nil
 }
 
 func (p *planner) indexStores() {
 	p.stores = map[string]*jsplan.Store{}
+	p.forerunners = map[string]map[string][]jsplan.ConsumerInfo{}
 	for _, a := range p.actions {
 		p.stores[a.Name] = a.Store
+		if p.conn != nil {
+			a.Store.Release = p.conn.nc.ConnectedServerVersion()
+		}
 	}
 }
 
@@ -135,6 +147,7 @@ func (p *planner) complete(r *contract.Resource, declared resources.Config, actu
 	if actual == nil {
 		return
 	}
+	jsplan.MarkFormer(actual.Config, declared)
 	if r.Config[replicas] == nil {
 		declared[replicas] = actual.Config[replicas]
 	}

@@ -34,6 +34,7 @@ func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 			delete(next, contract.KeyRepublish)
 			next["metadata"] = maps.Clone(next.Metadata())
 			markRoutes(next)
+			jsplan.MarkFormer(a.Store.Actual, next)
 		}
 		if inTheWay {
 			kept := slices.DeleteFunc(held, func(s subject.Pattern) bool { return needed.Overlapping(s) != nil })

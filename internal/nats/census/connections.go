@@ -32,6 +32,7 @@ type Connection struct {
 	Name          string        `json:"name_tag"`
 	Client        string        `json:"name"` // for a leaf node, the name of its server
 	IP            string
+	Type          string // of a client: nats, websocket or mqtt
 	Tags          []string
 	Subscribed    int      `json:"subscriptions"`
 	Subjects      []string `json:"subscriptions_list"`

@@ -5,21 +5,30 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
-// turnedAway names the requests that a stream accepts today, and refuses with its new settings. The features of a policy's stream follow
-// from the lines that need them.
-func (s contents) turnedAway(policy bool) (items []apply.Item) {
+// turnedAway names the requests that a stream accepts today, and refuses with its new settings, with the profiles that send them. The
+// features of a policy's stream follow from the lines that need them.
+func (x *comparison) turnedAway(store *Store) (items []apply.Item) {
+	s := contents{Store: store}
+	policy := x.Next.Policy
 	for _, c := range s.Changes {
+		var users []end
 		text := ""
 		switch on := c.New == true; {
 		case c.Field == "max_consumers" && lowers(c):
 			text = s.roomForConsumers(resources.Number(c.New))
+			users = x.after.receivers.at(s.Place, everything...)
 		case c.Field == "max_msg_size" && lowers(c):
 			text = fmt.Sprintf("refuses messages above %v bytes from now on", c.New)
+		case c.Field == "max_bytes" && lowers(c) && resources.Number(c.New) < smallStream && s.Next()["discard"] != "new":
+			text = fmt.Sprintf("keeps no message above %v bytes from now on", c.New)
 		case s.fillsUp(c):
 			text = "with discard: new, it refuses new messages whenever it is at a limit"
 		case c.Field == "no_ack" && on:
@@ -29,13 +38,40 @@ func (s contents) turnedAway(policy bool) (items []apply.Item) {
 		case policy:
 		case strings.HasPrefix(c.Field, "allow_") && !on, strings.HasPrefix(c.Field, "deny_") && on:
 			text = "requests that need the old " + c.Field + " fail from now on"
+			users = append(x.feeding(s.Place), x.after.receivers.at(s.Place, everything...)...)
 		}
-		if text != "" && !slices.ContainsFunc(items, func(i apply.Item) bool { return i.Text == text }) {
-			items = append(items, s.item(false, c, text))
+		if text == "" || slices.ContainsFunc(items, func(i apply.Item) bool { return i.Text == text }) {
+			continue
 		}
+		if users == nil {
+			users = x.feeding(s.Place)
+		}
+		item := s.item(false, c, text)
+		profiles := slice.Filter(sorted.Set(slice.Map(users, func(e end) string { return e.profile })), func(p string) bool { return p != "" })
+		if profiles != nil {
+			item.Stops = strings.Join(profiles, ",")
+			item.Measured = text + "; that concerns " + textfmt.Some(profiles, mostNames)
+		}
+		items = append(items, item)
 	}
 	return items
 }
+
+// feeding returns the senders whose messages a stream stores. A sender does not learn that a copy was refused, so for a stream with
+// copies it also returns the receivers.
+func (x *comparison) feeding(stream travel.Place) []end {
+	origins := x.after.Origins(stream, everything...)
+	found := x.after.sending(origins)
+	if slices.ContainsFunc(origins, func(v travel.View) bool { return !keepsReply(v) }) {
+		for _, there := range x.after.Onward(stream, everything) {
+			found = append(found, x.after.receivers.at(there.Place, patterns(there.May.Pub.Allow)...)...)
+		}
+	}
+	return found
+}
+
+// smallStream is a size below which a single message may well exceed a whole stream.
+const smallStream = 4096
 
 func (s contents) roomForConsumers(limit int64) string {
 	const fails = "creating one fails, also for a new user, a watcher or a read of history"

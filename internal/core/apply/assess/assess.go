@@ -1,16 +1,18 @@
 // Package assess says what a change of a policy or contract does: who gains, what stops, and which messages come to harm. It reads no
 // file and asks no server. What its [Snapshot] does not know counts as at risk.
 //
-// flows.go compares the ways that new messages take, and backlog.go those of the stored ones. limits.go is about the settings of a
-// store, vanished.go about one that is lost, clients.go about who is connected, and rows.go about the grants of a contract.
+// messages.go follows the stored messages, and flows.go the ways that new ones take. limits.go is about the settings of a store,
+// vanished.go about one that is lost, calls.go and clients.go about what stops for a client, and rows.go about the grants of a contract.
 package assess
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 )
 
 // Change is a step from one version to the next, on the servers as they were seen.
@@ -24,6 +26,11 @@ type Change struct {
 
 	// Reverts is when the change was made that this one takes back. It is zero if it takes none back.
 	Reverts time.Time
+
+	// Source is the text of the next policy. Without it, no advice can be tried.
+	Source []byte
+
+	applied *contract.Contract // the old policy, with the names that its profiles had
 }
 
 // Moment says how far a run had come when its snapshot was taken.
@@ -43,12 +50,15 @@ type Harms struct {
 	GrantsNeedStores bool
 	// Open are the questions whose answers would turn an upper bound into a figure.
 	Open []Question
+	// Troubles are those for which there may be an [Advice].
+	Troubles map[Trouble]bool
 }
 
 // Harms measures the messages that are deleted, stranded or repeated.
 func (c Change) Harms() Harms {
-	asked := &inquiry{answers: c.Answers}
+	asked := &inquiry{answers: c.Answers, troubles: map[Trouble]bool{}}
 	h := Harms{Items: c.harms(asked)}
+	h.Troubles = maps.Clone(asked.troubles)
 	if c.Edited && slices.ContainsFunc(c.Stores, (*Store).Changing) {
 		c.Stores = slice.Map(c.Stores, (*Store).Untouched)
 		h.GrantsNeedStores = len(apply.Since(ofGrantsAlone(h.Items), ofGrantsAlone(c.harms(asked)))) > 0
@@ -62,17 +72,8 @@ func ofGrantsAlone(items []apply.Item) []apply.Item {
 }
 
 func (c Change) harms(asked *inquiry) (items []apply.Item) {
-	for _, s := range c.Stores {
-		if s.Actual == nil && s.Declared == nil || !c.Edited && !s.Changing() {
-			continue
-		}
-		held := newContents(s, asked)
-		var settings []apply.Item
-		if c.Moment != Done {
-			settings = append(held.ofSettings(c.Revertible), held.turnedAway(c.Next.Policy)...)
-		}
-		shrinks := slices.ContainsFunc(settings, apply.Item.NeedsForce)
-		items = append(items, append(settings, newBacklog(&c, held).items(shrinks)...)...)
+	if c.Edited || slices.ContainsFunc(c.Stores, (*Store).Changing) {
+		items = newLedger(&c, asked).items()
 	}
 	if c.Moment != Done {
 		items = append(items, c.vanished()...)

@@ -2,6 +2,7 @@ package assess
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -22,6 +23,72 @@ type Client struct {
 	Subscriptions []subject.Entry
 	Had, Has      jwt.Permission // to subscribe, before and after the change
 	Release       string         // the version of its server
+
+	IP, Type string // its address, and the server's word for how it has connected
+	// Was and Is are the limits of its login, before and after the change.
+	Was, Is jwt.UserPermissionLimits
+}
+
+// MayLockOut is false if the limits of a login keep admitting all that they do.
+func MayLockOut(was, is jwt.UserPermissionLimits) bool {
+	otherPlaces := !slices.Equal(was.Src, is.Src) || !slices.Equal(was.AllowedConnectionTypes, is.AllowedConnectionTypes)
+	return otherPlaces || isLower(was.Subs, is.Subs) || isLower(was.Payload, is.Payload)
+}
+
+// isLower compares limits, of which a negative one and 0 stand for none.
+func isLower(was, is int64) bool { return is > 0 && (was <= 0 || is < was) }
+
+// connectionTypes has the types that a client may be of. A server does not tell whether MQTT runs over WebSocket.
+var connectionTypes = map[string][]string{
+	"nats":      {jwt.ConnectionTypeStandard},
+	"websocket": {jwt.ConnectionTypeWebsocket},
+	"mqtt":      {jwt.ConnectionTypeMqtt, jwt.ConnectionTypeMqttWS},
+}
+
+// LockedOut returns the key of the profile by which the server refuses the client after the change, or "".
+func (c Client) LockedOut() string {
+	address, _ := netip.ParseAddr(c.IP) // no network has an invalid one
+	admits := func(network string) bool {
+		block, err := netip.ParsePrefix(network)
+		return err == nil && block.Contains(address.Unmap().WithZone(""))
+	}
+	types := c.Is.AllowedConnectionTypes
+	switch {
+	case len(c.Is.Src) > 0 && !slices.ContainsFunc(c.Is.Src, admits):
+		return "source_networks"
+	case len(types) > 0 && connectionTypes[c.Type] != nil && !slices.ContainsFunc(connectionTypes[c.Type], types.Contains):
+		return "connection_types"
+	}
+	return ""
+}
+
+// limited names the clients of a profile for which a limit of their login stops something.
+func limited(profile string, clients []Client) (items []apply.Item) {
+	out := map[string][]string{} // the users, by the key that refuses them
+	var crowded, bulky []string
+	for _, c := range clients {
+		switch key := c.LockedOut(); {
+		case key != "":
+			out[key] = append(out[key], c.User+" from "+c.IP)
+			continue
+		case isLower(c.Was.Subs, c.Is.Subs) && int64(len(c.Subscriptions)) > c.Is.Subs:
+			crowded = append(crowded, fmt.Sprint(c.User, " has ", len(c.Subscriptions)))
+		}
+		if isLower(c.Was.Payload, c.Is.Payload) {
+			bulky = append(bulky, c.User)
+		}
+	}
+	add := func(text string, users []string) {
+		if users != nil {
+			items = append(items, live(profile, text, text+": "+textfmt.Some(sorted.Set(users), mostNames)))
+		}
+	}
+	for _, key := range sorted.Keys(out) {
+		add("with the new "+key+", a connected client is disconnected and cannot log in again", out[key])
+	}
+	add("with the lower max_subscriptions, a connected client loses subscriptions", crowded)
+	add("with the lower max_payload, the server disconnects a client that sends more", bulky)
+	return items
 }
 
 // MayNarrow is false if a permission, or a template for one, keeps all that it allows.
@@ -32,7 +99,7 @@ func MayNarrow(had, has jwt.Permission) bool {
 	return len(has.Allow) > 0 && (len(had.Allow) == 0 || exceeds(had.Allow, has.Allow)) || exceeds(has.Deny, had.Deny)
 }
 
-// Subscriptions names the live subscriptions that end, or that a new deny takes messages from. unseen is why some clients may be missing.
+// Subscriptions names the live subscriptions that end or lose messages to a new deny, and the clients that a limit stops. unseen is why some clients may be missing.
 func Subscriptions(account string, clients []Client, unseen error) (items []apply.Item) {
 	if unseen != nil {
 		const text = "live subscriptions may end unnamed"
@@ -41,6 +108,7 @@ func Subscriptions(account string, clients []Client, unseen error) (items []appl
 	}
 	byProfile := slice.Group(clients, func(c Client) string { return c.Profile })
 	for _, profile := range sorted.Keys(byProfile) {
+		items = append(items, limited(profile, byProfile[profile])...)
 		ended := map[string][]string{} // the users, by subject
 		thinned := map[string][]string{}
 		for _, c := range byProfile[profile] {

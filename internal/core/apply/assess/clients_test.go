@@ -80,3 +80,34 @@ func TestSubscriptionsOfSeveralClients(t *testing.T) {
 	want = append(want, "note main: live subscriptions may end unnamed: n2 is silent")
 	want.check(t, assess.Subscriptions("main", clients, errors.New("n2 is silent")))
 }
+
+func TestLimitsOfClients(t *testing.T) {
+	limits := func(edit func(*jwt.UserPermissionLimits)) (l jwt.UserPermissionLimits) {
+		l.Subs = jwt.NoLimit
+		l.Payload = jwt.NoLimit
+		edit(&l)
+		return l
+	}
+	const out = "a connected client is disconnected and cannot log in again: ann from 192.0.2.7 [stops web]"
+	for name, tt := range map[string]struct {
+		edit func(*jwt.UserPermissionLimits)
+		want lines
+	}{
+		"its network":     {func(l *jwt.UserPermissionLimits) { l.Src.Set("10.0.0.0/8,192.0.2.0/24") }, nil},
+		"another network": {func(l *jwt.UserPermissionLimits) { l.Src.Set("10.0.0.0/8") }, lines{"note web: with the new source_networks, " + out}},
+		"its type":        {func(l *jwt.UserPermissionLimits) { l.AllowedConnectionTypes.Add(jwt.ConnectionTypeStandard) }, nil},
+		"another type": {func(l *jwt.UserPermissionLimits) { l.AllowedConnectionTypes.Add(jwt.ConnectionTypeMqtt) },
+			lines{"note web: with the new connection_types, " + out}},
+		"enough subscriptions": {func(l *jwt.UserPermissionLimits) { l.Subs = 2 }, nil},
+		"too few": {func(l *jwt.UserPermissionLimits) { l.Subs = 1 },
+			lines{"note web: with the lower max_subscriptions, a connected client loses subscriptions: ann has 2 [stops web]"}},
+		"a payload": {func(l *jwt.UserPermissionLimits) { l.Payload = 9 },
+			lines{"note web: with the lower max_payload, the server disconnects a client that sends more: ann [stops web]"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			client := assess.Client{User: "ann", Profile: "web", IP: "192.0.2.7", Type: "nats", Subscriptions: []subject.Entry{{Pattern: "a"}, {Pattern: "b"}},
+				Was: limits(func(*jwt.UserPermissionLimits) {}), Is: limits(tt.edit)}
+			tt.want.check(t, assess.Subscriptions("main", []assess.Client{client}, nil))
+		})
+	}
+}

@@ -33,6 +33,23 @@ func (a Amount) Of(noun string) string {
 	return text
 }
 
+func (a Amount) plus(other Amount) Amount {
+	return Amount{N: a.N + other.N, Bound: a.Bound && a.N > 0 || other.Bound && other.N > 0}
+}
+
+// portion is some of the messages of a stream: those on some subjects, in a range of sequences.
+type portion struct {
+	subjects, except []subject.Pattern
+	after, through   uint64
+}
+
+// unbounded is the sequence through which a portion has all later messages.
+const unbounded = math.MaxUint64
+
+func (p portion) isEmpty() bool {
+	return p.after >= p.through || resources.Uncovered(p.subjects, p.except) == ""
+}
+
 // contents counts the messages of a store.
 type contents struct {
 	*Store
@@ -103,6 +120,23 @@ func (s contents) families(filters, others []subject.Pattern) []subject.Pattern 
 	return slices.Sorted(maps.Keys(found))
 }
 
+// count counts a portion. A server counts only by subject, so for a part of the stream it is asked just whether there is any message.
+func (s contents) count(p portion) Amount {
+	if p.isEmpty() || p.after >= s.Last || p.through < s.First {
+		return Amount{}
+	}
+	n := s.stored(p.subjects, p.except)
+	if n.N == 0 || p.after < s.First && p.through >= s.Last {
+		return n
+	}
+	next := s.ask(Question{Place: s.Place, About: FirstAfter, After: p.after, Subjects: spaced(s.families(p.subjects, p.except))})
+	if next.None || next.First > p.through {
+		return Amount{}
+	}
+	first := max(p.after+1, s.First, next.First)
+	return Amount{N: min(n.N, min(p.through, s.Last)-first+1), Bound: true}
+}
+
 // unread counts the messages that wait for a consumer, and that none of some filters selects.
 func (s contents) unread(c *jsplan.ConsumerInfo, others []subject.Pattern) Amount {
 	waiting := c.Waiting(s.Store.Store)
@@ -111,12 +145,24 @@ func (s contents) unread(c *jsplan.ConsumerInfo, others []subject.Pattern) Amoun
 		return Amount{N: waiting, Bound: waiting > c.Pending+c.Unacked}
 	}
 	n := s.stored(filters, others)
-	return Amount{N: min(n.N, waiting), Bound: n.Bound || s.stored(filters, nil).N > waiting}
+	if n.N == 0 || !n.Bound && s.stored(filters, nil).N <= waiting {
+		return n
+	}
+	after := c.AckFloor.Seq
+	if waiting > c.Pending+c.Unacked { // it may have given up on earlier ones
+		after = 0
+	}
+	return Amount{N: min(waiting, s.count(portion{filters, others, after, unbounded}).N), Bound: true}
 }
 
-// mayWait is false if it is known that no message waits for a consumer, apart from those that some filters select.
-func (s contents) mayWait(c *jsplan.ConsumerInfo, others []subject.Pattern) bool {
-	return !s.ask(Question{Place: s.Place, About: HoldsAfter, After: c.AckFloor.Seq, Subjects: spaced(s.families(c.Config.Filters(), others))}).None
+// processed counts the stored messages of a portion that a consumer may have processed.
+func (s contents) processed(c *jsplan.ConsumerInfo, p portion) Amount {
+	own := s.stored(c.Config.Filters(), nil).N
+	done := own - min(own, c.Pending+c.Unacked)
+	if done == 0 || s.retention() == workQueue {
+		return Amount{}
+	}
+	return Amount{N: min(done, s.count(p).N), Bound: true}
 }
 
 func spaced(patterns []subject.Pattern) string {

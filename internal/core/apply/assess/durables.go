@@ -2,7 +2,9 @@ package assess
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -10,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -79,4 +82,61 @@ func (c *Change) uncountedReplays() (items []apply.Item) {
 		items = append(items, found.items(c.Next.Shape.Label(declared.Account, at.Stream))...)
 	}
 	return items
+}
+
+// inPlaceOf returns the durables that a contract declares in place of one on the server. One that it does not declare any more may be
+// the forerunner of any newcomer.
+func (b *backlog) inPlaceOf(c *Consumer) []gain {
+	next := b.change.Next
+	if !b.change.Edited || next.Policy {
+		return nil
+	}
+	var heirs []Line
+	for _, was := range naming(b.change.Old.durables()[b.Place], c.Name) {
+		renamed := func(is Line) bool { return is.id == was.id && !is.Names(c.Name) }
+		heirs = append(heirs, slice.Filter(next.durables()[b.Place], renamed)...)
+	}
+	if c.Config["durable_name"] != nil && len(next.recognize(b.Place, c.Name)) == 0 {
+		heirs = append(heirs, b.change.newcomers(b.Place)...)
+	}
+	return slice.Map(heirs, func(line Line) gain { return b.newGain(line, b.made[line.Name]) })
+}
+
+// forHolder returns the gain of a line for the holder of a delivery, who may have its consumer already.
+func (b *backlog) forHolder(g gain, d delivery) gain {
+	if !g.ofHolders() || g.how == stays || g.on != b {
+		return g
+	}
+	return b.newGain(g.Line, b.ofHolder(d.consumer.ConsumerInfo, g.Line))
+}
+
+// ofHolder returns the consumer that the holder of c has by a new line, or nil.
+func (b *backlog) ofHolder(c *jsplan.ConsumerInfo, heir Line) *Consumer {
+	if b.holders[heir.Name] == nil {
+		b.holders[heir.Name] = map[string]*Consumer{}
+		for _, other := range slice.Filter(b.Consumers, func(other Consumer) bool { return heir.Names(other.Name) }) {
+			b.holders[heir.Name][b.holder(b.change.Next, other.Name)] = &other
+		}
+	}
+	holder := b.holder(b.change.Old, c.Name)
+	if made := b.holders[heir.Name][holder]; holder != "" && made != nil && made.Name != c.Name {
+		return made
+	}
+	return nil
+}
+
+// holder returns the parameters in the name of a consumer, or "" if the version does not declare it.
+func (b *backlog) holder(v *Version, name string) string {
+	params := func(c resources.Consumer) string { return fmt.Sprint(c.Params) }
+	return strings.Join(sorted.Set(slice.Map(v.recognize(b.Place, name), params)), " ")
+}
+
+// holderHasTwin reports whether the holder of a consumer that loses its line has one of a new line, which waits for the same messages.
+func (b *backlog) holderHasTwin(d delivery, heirs []gain) bool {
+	c := d.consumer
+	return len(d.is) == 0 && slices.ContainsFunc(heirs, func(g gain) bool {
+		twin := b.forHolder(g, d).consumer
+		level := g.ofHolders() && g.how != stays && g.on == b && twin != nil && twin.Pending == c.Pending && twin.Unacked+c.Unacked == 0
+		return level && slices.Equal(twin.Config.Filters(), c.Config.Filters())
+	})
 }

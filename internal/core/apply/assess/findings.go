@@ -52,6 +52,13 @@ func (f *findings) say(d delivery, effect apply.Effect, text string) {
 	*f = append(*f, finding{fate: d.fate(effect, "", text), consumer: d.name})
 }
 
+// bound turns every figure into an upper bound.
+func (f findings) bound() {
+	for i := range f {
+		f[i].amount.Bound = true
+	}
+}
+
 func (d delivery) fate(effect apply.Effect, noun, text string) fate {
 	f := fate{line: cmp.Or(d.group, d.name), ofGrants: d.step == nil, effect: effect, text: text, noun: noun}
 	if lines := slices.Concat(d.was, d.is); len(lines) > 0 {

@@ -78,6 +78,7 @@ func (d durable) consumer() assess.Consumer {
 	info.AckFloor.Seq = d.done
 	info.Delivered.Seq = d.done + d.unacked
 	info.Delivered.Count = d.done + d.unacked
+	info.Config["metadata"] = map[string]any{"_nats.ver": "2.15.3"}
 	return assess.Consumer{ConsumerInfo: info, Ours: true}
 }
 
@@ -125,9 +126,7 @@ func stepsOf(store *assess.Store, next *assess.Version) map[string]*jsplan.Durab
 		step := &jsplan.Durable{Declared: declared.Config, Next: declared.Config}
 		for _, existing := range slice.Filter(store.Consumers, func(c assess.Consumer) bool { return c.Name == declared.Name }) {
 			step.Actual = existing.ConsumerInfo
-			step.Narrows = resources.Uncovered(step.Actual.Config.Filters(), step.Next.Filters()) != ""
-			step.Widens = resources.Uncovered(step.Next.Filters(), step.Actual.Config.Filters()) != ""
-			step.Rewinds = step.Widens && store.Next()["retention"] == "workqueue"
+			step.CompareFilters(store.Store)
 		}
 		steps[declared.Name] = step
 	}
@@ -195,7 +194,19 @@ type policyCase struct {
 	want         lines
 }
 
-func harms(c assess.Change) []apply.Item { return c.Harms().Items }
+// harms takes every advice for helpful.
+func harms(c assess.Change) []apply.Item {
+	h := c.Harms()
+	untried := slice.Filter(h.Open, func(q assess.Question) bool { return q.About == assess.Helps })
+	for _, q := range untried {
+		c.Answers[q] = assess.Answer{Helps: true}
+	}
+	if untried != nil {
+		return harms(c)
+	}
+	return h.Items
+}
+
 func flows(c assess.Change) []apply.Item { return must.Get(c.Flows()) }
 
 func runCases(t *testing.T, items func(assess.Change) []apply.Item, cases []policyCase) {

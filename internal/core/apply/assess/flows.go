@@ -2,6 +2,7 @@ package assess
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/audit/inventory"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -57,9 +59,16 @@ func (c Change) Flows() ([]apply.Item, error) {
 			}
 		}
 	}
+	for _, stream := range after.Places() {
+		x.starved(stream)
+	}
 	x.services(after, before, "can now")
 	x.services(before, after, "can no longer")
-	items := x.ofConsumers()
+	items := append(x.ofConsumers(), c.stoppedCalls()...)
+	for _, s := range c.Stores {
+		items = append(items, x.turnedAway(s)...)
+		x.unwanted(s)
+	}
 	if before.Cut || after.Cut {
 		x.notes[note{kind: c.Next.kind(), name: c.Next.Name, text: "not all gains and losses are known: " + travel.WhyCut}] = nil
 	}
@@ -110,6 +119,25 @@ func (x *comparison) reaches(e end, f flow, gain bool, verb string) {
 		about = f.NearestStream()
 	}
 	x.say(about, gain, f.describe(e.Account)+" "+verb+" ", e.profile)
+}
+
+// starved is about a mirror, or a stream with sources, that gets fewer messages although its own settings stay.
+func (x *comparison) starved(stream travel.Place) {
+	was := x.before.Streams[stream]
+	is := x.after.Streams[stream]
+	isCopy := is.Config.Mirror != nil || len(is.Config.Sources) > 0
+	if was == nil || !isCopy || intake(was.Config) != intake(is.Config) {
+		return
+	}
+	for _, f := range x.before.only(x.before.Origins(stream, everything...), x.after.Origins(stream, everything...)) {
+		x.say(stream, false, f.describe(stream.Account)+" no longer reach ", "")
+	}
+}
+
+// intake describes the settings that say which messages a stream stores.
+func intake(c *inventory.StreamConfig) string {
+	text, _ := json.Marshal(server.StreamConfig{Subjects: c.Subjects, Mirror: c.Mirror, Sources: c.Sources, SubjectTransform: c.SubjectTransform})
+	return string(text)
 }
 
 // describe names the messages for a receiver in an account.

@@ -15,6 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
+	"github.com/cotalctl/cotalctl/internal/nats/renaming"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // ofConsumers is about the durables that stop getting new messages. If a changed route does that, the messages are still accepted, and
@@ -36,9 +38,12 @@ func (x *comparison) ofConsumers() (items []apply.Item) {
 		if changed != "" && !s.ConsumersKnown && s.Ownership != jsplan.Undeclared {
 			found.say(delivery{name: "*", beside: changed}, x.unknown(false), "the changed route may take messages from consumers that could not be listed")
 		}
+		before := indexLines(x.Old, s.Place)
+		after := indexLines(x.Next, s.Place)
 		for _, c := range s.Consumers {
-			if c.Config["durable_name"] != nil {
-				d := delivery{name: c.Name, consumer: &c, was: naming(x.Old.Lines(s.Place), c.Name), is: naming(x.Next.Lines(s.Place), c.Name)}
+			d := delivery{name: c.Name, consumer: &c, was: before.naming(c.Name), is: after.naming(c.Name)}
+			hasNoReader := len(d.is) == 0 && (c.Left || x.Next.Policy && c.Ours && x.ends(s.Place, d))
+			if c.Config["durable_name"] != nil && !hasNoReader {
 				x.ofConsumer(&found, s, d, routes)
 			}
 		}
@@ -97,8 +102,8 @@ func (x *comparison) ofConsumer(found *findings, s *Store, d delivery, routes ma
 
 // misrouted describes what a consumer loses by new routes, or returns "". now are its origins, the first of which is its own stream.
 func (x *comparison) misrouted(lost []flow, now []travel.View, routes map[travel.Place]string) string {
-	if len(lost) > 0 {
-		return "messages such as " + lost[0].witness
+	if at := slices.IndexFunc(lost, x.isStillAccepted); at >= 0 {
+		return "messages such as " + lost[at].witness
 	}
 	selects := resources.Uncovered(x.after.Holds(now[0].Place), patterns(now[0].May.Sub.Allow)) != ""
 	for _, v := range now {
@@ -110,4 +115,52 @@ func (x *comparison) misrouted(lost []flow, now []travel.View, routes map[travel
 		return "some messages, perhaps: " + travel.WhyCut
 	}
 	return ""
+}
+
+// isStillAccepted reports whether a stream stores the messages of a flow after the change. Otherwise their publisher gets an error.
+func (x *comparison) isStillAccepted(f flow) bool {
+	onward := x.after.Onward(f.Place, []subject.Pattern{f.subject})
+	return x.after.Cut || slices.ContainsFunc(onward, func(v travel.View) bool { return v.Stream != "" })
+}
+
+// unwanted is about a stream with interest retention that republishes. It does so only for the messages that a consumer wants.
+func (x *comparison) unwanted(s *Store) {
+	if s.retention() != interest || s.Actual[contract.KeyRepublish] == nil || s.Next()[contract.KeyRepublish] == nil {
+		return
+	}
+	route := routesOf(s.Next()).RePublish
+	rename := renameOf(route.Source, route.Destination)
+	was, is := x.wanted(s)
+	republished := subject.Common(subject.Common(was, rename.From), x.before.Holds(s.Place)...)
+	lost := slice.Filter(republished, func(p subject.Pattern) bool { return !subject.CoveredBy(p, is) })
+	const why = " republishes only what a consumer wants, so some of its messages no longer reach "
+	for _, there := range x.after.Onward(travel.Place{Account: s.Account}, renamed(lost, []renaming.Rename{rename})) {
+		for _, e := range x.after.receivers.at(there.Place, patterns(there.May.Pub.Allow)...) {
+			x.say(e.Place, false, s.Label+why, e.profile)
+		}
+	}
+}
+
+// wanted returns the subjects that a stream has a reason to store, before and after the change.
+func (x *comparison) wanted(s *Store) (was, is []subject.Pattern) {
+	after := indexLines(x.Next, s.Place)
+	is = Reach(after.all)
+	for _, c := range s.Consumers {
+		was = append(was, c.Config.Filters()...)
+		if len(after.naming(c.Name)) == 0 && !c.Deleted {
+			is = append(is, c.Config.Filters()...)
+		}
+	}
+	if s.Actual["retention"] != interest {
+		was = everything
+	}
+	for _, other := range slice.Filter(x.Stores, func(other *Store) bool { return other.Account == s.Account }) {
+		if slices.Contains(jsplan.Origins(other.Actual), s.Stream) {
+			was = everything
+		}
+		if slices.Contains(jsplan.Origins(other.Next()), s.Stream) && !other.Deleted {
+			is = everything
+		}
+	}
+	return was, is
 }

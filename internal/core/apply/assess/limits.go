@@ -28,7 +28,11 @@ func (s contents) ofSettings(revertible bool) (items []apply.Item) {
 			items = append(items, s.measured(item, item.Text, ""))
 		case resources.Irreversible(back) && !seals:
 			askedFor := c.New == true && s.Ownership != jsplan.Adopted // an adopted store also gets defaults that no line states
-			items = append(items, s.item(revertible && !askedFor, c, "the new "+c.Field+" cannot be undone"))
+			item := s.item(revertible && !askedFor, c, "the new "+c.Field+" cannot be undone")
+			if c.Field == "mirror" {
+				item.Measured = "ending its mirror cannot be undone"
+			}
+			items = append(items, item)
 		case c.Field == contract.KeyTransform && s.Messages > 0:
 			items = append(items, s.item(false, c, "its stored messages keep their subjects, so a filter for the new ones passes them over"))
 		case c.Field == "discard" && c.Old == "new":

@@ -24,7 +24,7 @@ func TestLowerLimit(t *testing.T) {
 		{"higher", withStream("max_msgs: «10|11»", ""), seen{full}, nil},
 		{"lifted", withStream("«max_age: 5h|»", ""), seen{full}, nil},
 		{"empty stream", adding("max_msgs: 1"), seen{observed(nil)}, nil},
-		{"only for new messages", adding("max_msg_size: 50"), seen{full}, lines{"note S: refuses messages above 50 bytes from now on"}},
+		{"only for new messages", adding("max_msg_size: 50"), seen{full}, nil},
 		{"the run is over", adding("max_msgs: 9"), seen{full, at(assess.Done)}, nil},
 		{"size", adding("max_bytes: 750"), seen{full}, lines{"deletes S: the new max_bytes deletes about 3 messages" + sized}},
 		{"size fits", adding("max_bytes: 1000"), seen{full}, lines{"note S: the new max_bytes deletes nothing now" + sized}},
@@ -107,8 +107,7 @@ func TestDiscard(t *testing.T) {
 	runCases(t, harms, []policyCase{
 		{"new, above the count", staysNew("max_msgs: 9"), full, lines{"deletes S: the new max_msgs" + refuses}},
 		{"new, above the size", staysNew("max_bytes: 999"), full, lines{"deletes S: the new max_bytes" + refuses}},
-		{"new, within", staysNew("max_msgs: 11"), full, lines{"note S: the new max_msgs deletes nothing now" + holds,
-			"note S: with discard: new, it refuses new messages whenever it is at a limit"}},
+		{"new, within", staysNew("max_msgs: 11"), full, lines{"note S: the new max_msgs deletes nothing now" + holds}},
 		{"new, no way back is promised", staysNew("max_msgs: 9"), seen{observed(ten), noWayBack}, lines{"note S: the new max_msgs" + refuses}},
 		{"new, history", staysNew("max_msgs_per_subject: 2"), full, lines{"deletes S: the new max_msgs_per_subject deletes 6 messages" + holds}},
 		{"old, above the count", turnsOld("max_msgs: 8"), full, lines{"deletes S: with discard: old, its max_msgs deletes 2 messages" + holds}},
@@ -119,5 +118,19 @@ func TestDiscard(t *testing.T) {
 		{"old, raised too little", turnsOld("max_msgs: «5|8»"), full,
 			lines{"deletes S: with discard: old, its max_msgs deletes 2 messages" + holds}},
 		{"old, lowered", turnsOld("max_msgs: «9|8»"), full, lines{"deletes S: the new max_msgs deletes 2 messages" + holds}},
+	})
+}
+
+func TestTurnedAway(t *testing.T) {
+	const feed = "; that concerns feed [stops feed]"
+	full := seen{observed(ten)}
+	runCases(t, flows, []policyCase{
+		{"larger messages", withStream("«|max_msg_size: 50»", ""), full, lines{"note S: refuses messages above 50 bytes from now on" + feed}},
+		{"a higher limit", withStream("max_msg_size: «50|60»", ""), full, nil},
+		{"a tiny stream", withStream("«|max_bytes: 2000»", ""), full, lines{"note S: keeps no message above 2000 bytes from now on" + feed}},
+		{"a limit with discard: new", withStream("discard: new«|, max_msgs: 11»", ""), full,
+			lines{"note S: with discard: new, it refuses new messages whenever it is at a limit" + feed}},
+		{"consumers", withStream("«|max_consumers: 2»", "w: {consume: S}"), full, lines{
+			"note S: beyond 2 consumers, creating one fails, also for a new user, a watcher or a read of history; that concerns w [stops w]"}},
 	})
 }

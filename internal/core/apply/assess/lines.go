@@ -132,15 +132,35 @@ func naming(lines []Line, consumer string) []Line {
 	return slice.Filter(lines, func(l Line) bool { return l.Names(consumer) })
 }
 
-// usedBy returns the names of the consumers that listed users have by some lines.
-func (v *Version) usedBy(lines []Line) map[string]bool {
-	names := map[string]bool{}
-	for _, line := range lines {
+// lineIndex has the lines of one version for one stream.
+type lineIndex struct {
+	all       []Line
+	byName    map[string][]Line
+	byProfile map[string][]Line
+	general   []Line          // those that can name several consumers
+	used      map[string]bool // the names of the consumers that listed users have
+}
+
+func indexLines(v *Version, stream travel.Place) lineIndex {
+	all := v.Lines(stream)
+	x := lineIndex{all: all, byName: byName(all), used: map[string]bool{}}
+	x.byProfile = slice.Group(all, func(l Line) string { return l.Profile })
+	for _, line := range all {
+		if line.isGeneral() {
+			x.general = append(x.general, line)
+		}
 		for _, u := range v.users()[line.Profile] {
-			names[line.NameFor(u.Values)] = true
+			x.used[line.NameFor(u.Values)] = true
 		}
 	}
-	return names
+	return x
+}
+
+func (l Line) isGeneral() bool { return l.names != nil || strings.Contains(l.Name, "{") }
+
+func (x lineIndex) naming(consumer string) []Line {
+	exact := slice.Filter(x.byName[consumer], func(l Line) bool { return !l.isGeneral() })
+	return append(exact, naming(x.general, consumer)...)
 }
 
 // KeepsReader reports whether a profile has lost its line for a consumer by going back to wider grants, and so may still use it.

@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
@@ -37,12 +38,17 @@ type Store struct {
 // Consumer is a consumer on a server.
 type Consumer struct {
 	*jsplan.ConsumerInfo
-	Ours bool // cotalctl or one of its users has made it
-	Left bool // it has lost its line in an earlier run
+	Ours    bool // cotalctl or one of its users has made it
+	Left    bool // it has lost its line in an earlier run
+	Deleted bool // the run is asked to delete it
 }
 
-// Changing reports whether the run has a step for the existing stream, or for a consumer.
-func (s *Store) Changing() bool { return len(s.Changes)+len(s.Steps) > 0 || s.Deleted }
+// Changing reports whether the run has a step for the existing stream or for a consumer, or creates a copy of another stream.
+func (s *Store) Changing() bool {
+	newCopy := s.Actual == nil && (s.Declared["mirror"] != nil || s.Declared["sources"] != nil)
+	deletes := s.Deleted || slices.ContainsFunc(s.Consumers, func(c Consumer) bool { return c.Deleted })
+	return len(s.Changes)+len(s.Steps) > 0 || deletes || newCopy
+}
 
 // Untouched returns the store without its steps.
 func (s *Store) Untouched() *Store {
@@ -69,9 +75,10 @@ type Question struct {
 	travel.Place
 	About    Topic
 	Since    time.Time // for FirstSince
-	After    uint64    // for HoldsAfter, a sequence
-	Subjects string    // for Holds and HoldsAfter, patterns with spaces between them
+	After    uint64    // for FirstAfter, a sequence
+	Subjects string    // for Holds and FirstAfter, patterns with spaces between them
 	Except   string    // for Holds, the patterns whose messages do not count
+	Advice   Advice    // for Helps
 }
 
 // Topic is what a [Question] is about.
@@ -82,7 +89,8 @@ const (
 	Counts     Topic = iota // how many messages there are of each subject
 	Holds                   // whether some subjects have a message
 	FirstSince              // which message is the first since a time
-	HoldsAfter              // whether some subjects have a message after a sequence
+	FirstAfter              // which message of some subjects is the first after a sequence
+	Helps                   // whether an advice helps
 )
 
 // Answer has the field that fits its question. The zero value says that it is not known.
@@ -90,12 +98,14 @@ type Answer struct {
 	Counts map[subject.Pattern]uint64
 	First  uint64
 	None   bool
+	Helps  bool
 }
 
 // inquiry collects the questions that have no answer yet.
 type inquiry struct {
-	answers map[Question]Answer
-	open    []Question
+	answers  map[Question]Answer
+	open     []Question
+	troubles map[Trouble]bool
 }
 
 func (i *inquiry) ask(q Question) Answer {

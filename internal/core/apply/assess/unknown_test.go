@@ -11,7 +11,7 @@ import (
 var (
 	howMany = assess.Question{Place: streamS, About: assess.Counts}
 	// lostWait asks whether s.b has a message after the six that someWait has processed.
-	lostWait = assess.Question{Place: streamS, About: assess.HoldsAfter, After: 6, Subjects: "s.b"}
+	lostWait = assess.Question{Place: streamS, About: assess.FirstAfter, After: 6, Subjects: "s.b"}
 	// firstKept asks for the first message that a max_age of three hours keeps for another minute.
 	firstKept = assess.Question{Place: streamS, About: assess.FirstSince, Since: now.Add(time.Minute - 3*time.Hour)}
 )

@@ -2,6 +2,7 @@ package assess
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
@@ -112,4 +113,24 @@ func (c Change) copies() map[travel.Place][]string {
 		}
 	}
 	return copies
+}
+
+// displaced is about the stores of a contract that get another name or account. Their rows follow, and find an empty store.
+func (c *Change) displaced() (items []apply.Item) {
+	if c.Next.Policy {
+		return nil
+	}
+	was := c.Old.Places()
+	is := c.Next.Places()
+	for _, id := range sorted.Keys(is) {
+		old := slice.Find(c.Stores, func(s *Store) bool { return s.Place == was[id] })
+		if old == nil || old.Messages == 0 || is[id] == was[id] {
+			continue
+		}
+		_, successor := apply.StoreName(is[id].Stream)
+		f := fate{ofGrants: true, effect: apply.Deletes, noun: storedMessage, cause: fmt.Sprint(is[id]),
+			text: loseReader + ": new credentials use " + successor + " in account " + is[id].Account + ", and messages do not move"}
+		items = append(items, finding{fate: f, amount: Amount{N: old.Messages}}.item(apply.StoreName(old.Label)))
+	}
+	return items
 }

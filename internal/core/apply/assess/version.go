@@ -62,6 +62,7 @@ func BetweenPolicies(old, next *contract.Contract) (Change, error) {
 	was, err := NewVersion(contract.Renamed(old, next), old.Topologies[0], old.Name, 1)
 	change := Between(was, is)
 	change.Revertible = true
+	change.applied = old
 	return change, err
 }
 

@@ -46,7 +46,7 @@ func (r *planner) planNeighbors() error {
 	}
 	r.noteOverhearers(sorted.Set(logins))
 	before := apply.Placed{Policy: r.old, Accounts: r.rec.accountsOf(r.old)}
-	clashes, err := apply.Clashes(before, apply.Placed{Policy: r.Policy, Accounts: r.accounts}, others)
+	clashes, err := apply.Clashes(before, apply.Placed{Policy: r.Policy, Accounts: r.accounts}, others, r.Delete)
 	r.items = append(r.items, clashes...)
 	return err
 }

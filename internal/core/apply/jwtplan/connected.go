@@ -21,6 +21,7 @@ func (r *Planner) NoteConnected(changed map[string]string, live func() ([]keydir
 		return nil
 	}
 	users, err := live()
+	lockedOut := slices.Clone(r.Plan.Disconnect)
 	revoked := r.revokeIndex.of(r.Revoke)
 	issued := r.issuedIndex.of(r.Issued)
 	for user, connections := range slice.Group(users, userOf) {
@@ -28,7 +29,7 @@ func (r *Planner) NoteConnected(changed map[string]string, live func() ([]keydir
 		case revoked[user] != nil || slices.Contains(r.Dropped, issuer):
 			known := slices.Concat(revoked[user], issued[user], connections)
 			r.Plan.Disconnect = append(r.Plan.Disconnect, cmp.Or(known[0].Name, user))
-		case changed[issuer] != "":
+		case changed[issuer] != "" && !slices.Contains(lockedOut, cmp.Or(connections[0].Name, user)):
 			r.Plan.Reconnect[changed[issuer]]++
 		}
 	}

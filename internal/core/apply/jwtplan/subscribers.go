@@ -22,10 +22,10 @@ type Rescoped struct {
 }
 
 func (s Rescoped) narrows() bool {
-	return s.Had != nil && assess.MayNarrow(s.Had.Template.Sub, s.Has.Template.Sub)
+	return s.Had != nil && (assess.MayNarrow(s.Had.Template.Sub, s.Has.Template.Sub) || assess.MayLockOut(s.Had.Template, s.Has.Template))
 }
 
-// Subscribers returns the clients of an account whose scope, given by its key, may take subscriptions away. It leaves out the users in
+// Subscribers returns the clients of an account whose scope, given by its key, may take subscriptions away or lock them out. It leaves out the users in
 // revoked. With an error, it returns those that it has.
 func Subscribers(ctx context.Context, links []*accounts.Link, account *jwt.AccountClaims, scopes map[string]Rescoped,
 	revoked map[string][]keydir.Issued) (clients []assess.Client, unseen error) {
@@ -47,14 +47,18 @@ func Subscribers(ctx context.Context, links []*accounts.Link, account *jwt.Accou
 				return expanded.Sub
 			}
 			clients = append(clients, assess.Client{User: cmp.Or(u.Name, u.User), Profile: scope.Profile, Subscriptions: u.Subscriptions,
-				Had: under(scope.Had), Has: under(scope.Has), Release: u.Release})
+				Had: under(scope.Had), Has: under(scope.Has), Release: u.Release,
+				IP: u.IP, Type: u.Type, Was: scope.Had.Template, Is: scope.Has.Template})
 		}
 	}
 	return clients, unseen
 }
 
-// NoteSubscriptions adds to the plan the live subscriptions that end in an account.
+// NoteSubscriptions adds to the plan the live subscriptions that end in an account, and who is locked out of it.
 func (r *Planner) NoteSubscriptions(links []*accounts.Link, label string, account *jwt.AccountClaims, scopes map[string]Rescoped) {
 	clients, unseen := Subscribers(r.Req.Context, links, account, scopes, r.revokeIndex.of(r.Revoke))
 	r.Plan.Add(assess.Subscriptions(label, clients, unseen)...)
+	for _, c := range slice.Filter(clients, func(c assess.Client) bool { return c.LockedOut() != "" }) {
+		r.Plan.Disconnect = sorted.Set(r.Plan.Disconnect, []string{c.User})
+	}
 }

@@ -31,7 +31,7 @@ func (r *rollout) planNeighbors() error {
 	if err != nil {
 		return err
 	}
-	clashes, err := apply.Clashes(place(r.state, r.Old), place(r.state, r.Req.Policy), others)
+	clashes, err := apply.Clashes(place(r.state, r.Old), place(r.state, r.Req.Policy), others, r.Req.Delete)
 	r.Plan().Add(clashes...)
 	return err
 }

@@ -137,6 +137,9 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*jspla
 		}
 		holdsOthers := sync.OnceValue(func() bool { return s.session.HoldsOthers(ctx, a.Account, a.Store.Next()) })
 		for _, info := range found {
+			if s.isOfCopy(a, &info) {
+				continue
+			}
 			c := &consumer{info: info, asked: asked, store: a.Store, stream: a.Name, name: info.Name, label: s.shape.Label(a.Account, a.Name),
 				Existing: resources.Existing{Account: a.Account, First: s.isFirst(a.Account), Stream: a.Store.Next(), Config: info.Config}}
 			if d := planned[[2]string{a.Account, a.Name + "/" + c.name}]; d != nil && d.Ownership != jsplan.Unmarked {
@@ -147,6 +150,14 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*jspla
 			s.consumers = append(s.consumers, c)
 		}
 	}
+}
+
+// isOfCopy reports whether a server has made a consumer of a stream for the source or mirror of another stream in the same account.
+func (s *Stores) isOfCopy(of provision.Action, info *jsplan.ConsumerInfo) bool {
+	copies := func(a provision.Action) bool {
+		return a.Store != nil && a.Account == of.Account && a.Name == jsplan.CopierOf(info.Config)
+	}
+	return info.IsOfCopy() && strings.HasPrefix(fmt.Sprint(info.Config["deliver_subject"]), "$JS.") && slices.ContainsFunc(s.steps.Actions, copies)
 }
 
 // mayHaveConsumers reports whether the policy's users can or could read a stream. The server makes those of MQTT for itself.

@@ -25,6 +25,9 @@ const Left = "was removed from the policy, but is not deleted"
 
 const waitingMessage = "waiting message"
 
+// mostNames is how many consumers an item lists.
+const mostNames = 20
+
 // LeftAccounts returns the accounts that next no longer has, and in which the policy may have leftovers. old may be nil. A name
 // whose case has changed is there in each spelling.
 func (s State) LeftAccounts(old, next *contract.Contract) ([]string, error) {
@@ -150,6 +153,9 @@ func (s *Stores) planLeftStore(a provision.Action, consumers []*consumer) bool {
 	item.Kind, item.Name = apply.StoreName(a.Name)
 	holds := assess.Amount{N: store.Messages}.Of("message") + " and " + textfmt.Count(int(store.Consumers), "consumer")
 	used := store.Messages > 0 || store.Consumers > int64(len(slice.Filter(consumers, func(c *consumer) bool { return c.left })))
+	if others := slice.Filter(consumers, func(c *consumer) bool { return !c.ours && !c.left }); len(others) > 0 {
+		holds += "; other programs may use " + textfmt.Some(slice.Map(others, func(c *consumer) string { return c.name }), mostNames)
+	}
 	if !slices.Contains(s.req.Delete, item.Name) {
 		item.Measured = Left + " (it holds " + holds + ")"
 		s.leave(item, used, len(s.diff[item.Name]) > 0)

@@ -25,22 +25,37 @@ func Assess(ctx context.Context, plan *apply.Plan, change assess.Change, session
 	return err
 }
 
+// measure assesses a change again with the answers to its questions, until it has none.
 func measure(ctx context.Context, change assess.Change, session *provision.Session) assess.Harms {
-	change.Answers = map[assess.Question]assess.Answer{}
+	if change.Answers == nil {
+		change.Answers = map[assess.Question]assess.Answer{}
+	}
+	adviser := &adviser{change: change, session: session}
 	for {
 		harms := change.Harms()
 		if len(harms.Open) == 0 {
 			return harms
 		}
 		first := slices.Min(slice.Map(harms.Open, func(q assess.Question) assess.Topic { return q.About }))
+		var open []assess.Question
 		for _, q := range harms.Open {
 			if _, known := change.Answers[q]; !known && q.About == first {
 				change.Answers[q] = answer(ctx, q, session)
+				open = append(open, q)
+			}
+		}
+		switch first {
+		case assess.FirstAfter:
+			search(ctx, open, session, change.Answers)
+		case assess.Helps:
+			for _, advice := range adviser.helpful(ctx, slice.Map(open, func(q assess.Question) assess.Advice { return q.Advice }), harms.Items) {
+				change.Answers[assess.Question{About: assess.Helps, Advice: advice}] = assess.Answer{Helps: true}
 			}
 		}
 	}
 }
 
+// answer leaves out the topics whose questions are answered together.
 func answer(ctx context.Context, q assess.Question, session *provision.Session) (a assess.Answer) {
 	switch q.About {
 	case assess.Counts:
@@ -50,10 +65,20 @@ func answer(ctx context.Context, q assess.Question, session *provision.Session) 
 			session.HoldsOnly(ctx, q.Account, q.Stream, strings.Fields(q.Subjects), strings.Fields(q.Except))
 	case assess.FirstSince:
 		a.First = session.FirstSince(ctx, q.Account, q.Stream, q.Since)
-	case assess.HoldsAfter:
-		a.None = session.HoldsNoneAfter(ctx, q.Account, q.Stream, q.After, strings.Fields(q.Subjects))
 	}
 	return a
+}
+
+// search answers questions about [assess.FirstAfter], with one connection for each stream.
+func search(ctx context.Context, questions []assess.Question, session *provision.Session, answers map[assess.Question]assess.Answer) {
+	for at, open := range slice.Group(questions, func(q assess.Question) travel.Place { return q.Place }) {
+		searches := slice.Map(open, func(q assess.Question) provision.Search {
+			return provision.Search{After: q.After, Subjects: strings.Fields(q.Subjects)}
+		})
+		for i, first := range provision.FirstAfter(ctx, session, at.Account, at.Stream, searches) {
+			answers[open[i]] = assess.Answer{First: first, None: first == provision.NoMessage}
+		}
+	}
 }
 
 // ObserveConsumers lists the consumers of a store, unless they are known. If that fails, they stay unknown.
@@ -63,6 +88,7 @@ func ObserveConsumers(ctx context.Context, store *assess.Store, session *provisi
 	}
 	found, err := session.ObserveConsumers(ctx, store.Account, store.Stream)
 	store.ConsumersKnown = err == nil
+	found = slices.DeleteFunc(found, func(c jsplan.ConsumerInfo) bool { return c.IsOfCopy() })
 	store.Consumers = slice.Map(found, func(c jsplan.ConsumerInfo) assess.Consumer { return assess.Consumer{ConsumerInfo: &c, Ours: true} })
 }
 
@@ -82,7 +108,8 @@ func (s *Stores) observed(ctx context.Context, moment assess.Moment) assess.Chan
 		store.Deleted = store.Ownership == jsplan.Dropped && slices.Contains(s.req.Delete, name)
 		store.ConsumersKnown = store.ConsumersKnown || s.listed[store.Place]
 		for _, c := range existing[store.Place] {
-			store.Consumers = append(store.Consumers, assess.Consumer{ConsumerInfo: &c.info, Ours: c.ours || c.older, Left: s.history.hasLeft(c.instance())})
+			store.Consumers = append(store.Consumers, assess.Consumer{ConsumerInfo: &c.info, Ours: c.ours || c.older,
+				Left: s.history.hasLeft(c.instance()), Deleted: slices.Contains(s.req.Delete, c.id())})
 		}
 		if store.Stream == assess.MQTTQueue && moment != assess.Done && change.NarrowsTopics(store.Account) {
 			ObserveConsumers(ctx, store, s.session)

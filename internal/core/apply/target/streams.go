@@ -100,6 +100,7 @@ func NewStores(req Request, state State, plan *apply.Plan, old *contract.Contrac
 		return s, err
 	}
 	s.shape = s.change.Next.Shape
+	s.change.Source = req.Text
 	if old != nil {
 		s.old = s.change.Old.Shape
 		s.change.Edited = !bytes.Equal(s.history.applied, req.Text)

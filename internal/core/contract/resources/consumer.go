@@ -69,14 +69,15 @@ func (c *Consumer) Diff(actual Config) []Change {
 
 // ignores reports whether d can be ignored, because it is harmless or results from another difference.
 func (c *Consumer) ignores(d Change, actual Config) bool {
+	tookOver := actual.Metadata()[contract.AfterMark] != nil
 	switch d.Field {
 	case "filter_subject":
 		_, stated := c.Config[d.Field]
 		return !stated && !c.Standing
 	case "opt_start_seq":
-		return c.start == contract.StartAfterFrontier
+		return c.start == contract.StartAfterFrontier || tookOver
 	case "deliver_policy":
-		return c.lastOnly && d.Old == "last_per_subject" && d.New == "all"
+		return tookOver && d.Old == "by_start_sequence" || c.lastOnly && d.Old == "last_per_subject" && d.New == "all"
 	case "max_waiting":
 		return actual["deliver_subject"] != nil // a push consumer has no waiting pulls
 	}

@@ -1,6 +1,7 @@
 package jsplan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // NarrowedMark is the metadata key of a consumer whose filters were narrowed. It holds the last sequence delivered before, and the old filters.
@@ -47,6 +49,35 @@ func (c *ConsumerInfo) Waiting(in *Store) uint64 {
 	return c.Pending + c.Unacked
 }
 
+// Start returns the sequence with which the consumer has begun, or 0 if it has not chosen one.
+func (c *ConsumerInfo) Start() uint64 {
+	return uint64(max(0, resources.Number(c.Config["opt_start_seq"])))
+}
+
+// StartsLate reports whether it has left the first messages to another consumer.
+func (c *ConsumerInfo) StartsLate() bool { return c.Start() > 1 }
+
+// Processed returns the sequence up to which no message waits for the consumer.
+func (c *ConsumerInfo) Processed() uint64 { return max(c.AckFloor.Seq+1, c.Start()) - 1 }
+
+// MostProcessed returns how many messages the consumer and the one that it took over from may have processed.
+func (c *ConsumerInfo) MostProcessed() uint64 {
+	return c.Delivered.Count - min(c.Delivered.Count, c.Unacked) + max(c.Start(), 1) - 1
+}
+
+// IsOfCopy reports whether a server has made the consumer for a source or mirror.
+func (c *ConsumerInfo) IsOfCopy() bool { return CopierOf(c.Config) != "" }
+
+// CopierOf returns the stream for whose source or mirror a server has made a consumer, or "".
+func CopierOf(consumer resources.Config) string {
+	marks := consumer.Metadata()
+	name, _ := cmp.Or(marks["_nats.src.stream"], marks["_nats.mirror.stream"]).(string)
+	if consumer["sourcing"] != true || consumer["deliver_subject"] == nil {
+		return ""
+	}
+	return name
+}
+
 // Redelivers returns the consumer's old, wider filters, as long as messages delivered under them are unacknowledged. The server redelivers
 // such messages whatever the current filter is.
 func (c *ConsumerInfo) Redelivers() (filters []any) {
@@ -75,6 +106,16 @@ type Durable struct {
 	Rewinds   bool // the update fetches the stored messages of the new subjects
 	Returns   bool // see provision.Return
 	Rank      int  // the steps of a stream run in this order
+}
+
+// CompareFilters sets Narrows, Widens and Rewinds for an existing consumer of a stream.
+func (d *Durable) CompareFilters(in *Store) {
+	was := d.Actual.Config.Filters()
+	is := d.Declared.Filters()
+	d.Narrows = resources.Uncovered(was, is) != ""
+	d.Widens = resources.Uncovered(is, was) != ""
+	canRewind := serverfacts.ResetsConsumers.HoldsOn(fmt.Sprint(d.Actual.Config.Metadata()["_nats.ver"]))
+	d.Rewinds = d.Widens && in.Next()["retention"] == "workqueue" && canRewind
 }
 
 // mutable lists the consumer settings that an update may repair. A difference in any other setting makes it a different consumer.

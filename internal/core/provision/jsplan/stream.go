@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // Ownership says whether a policy may change a stream or consumer.
@@ -40,6 +41,7 @@ type Store struct {
 	Oldest    time.Time
 	Newest    time.Time
 	Now       time.Time        // when the server reported that
+	Release   string           // of the server that was asked, or ""
 	Actual    resources.Config // nil if the stream does not exist
 	Declared  resources.Config // nil if the stream is left alone
 	Missing   bool             // the stream is to be created, and JetStream has said that it does not exist
@@ -60,4 +62,10 @@ func (s *Store) Next() resources.Config {
 // Alters reports whether the run changes a setting.
 func (s *Store) Alters(field string) bool {
 	return slices.ContainsFunc(s.Changes, func(c resources.Change) bool { return c.Field == field })
+}
+
+// CopiesCompete reports whether a source or mirror of the stream would be a worker like any other, whose filter no consumer may share.
+// That ended with durable consumers for copies, which came with the request to reset one.
+func (s *Store) CopiesCompete() bool {
+	return s.Next()["retention"] == "workqueue" && s.Release != "" && !serverfacts.ResetsConsumers.HoldsOn(s.Release)
 }

@@ -69,6 +69,41 @@ func BenchmarkAdopt(b *testing.B) {
 	timing.Turns(b, 5, ways)
 }
 
+// BenchmarkPositions plans the move of a profile to a mirror. Each of its users has a consumer at a position of its own.
+func BenchmarkPositions(b *testing.B) {
+	const policy = `policy: big
+streams: {ORDERS: {subjects: orders.>}, COPY: {mirror: ORDERS}}
+profiles: {root: {admin: true}, worker: {consume: {stream: ORDERS, consumer: "worker__{id}"}}}
+`
+	ways := timing.Ways{}
+	for size, n := range map[string]int{"100": timing.Size(100, 3), "1000": timing.Size(1000, 3)} {
+		s := policyShell(b, policy)
+		write(filepath.Join(string(s), "changed.yaml"), strings.Replace(policy, "stream: ORDERS", "stream: COPY", 1))
+		output(b, s.command("apply policy.yaml --yes --dir spaces"))
+		url, _ := s.broker(b)
+		output(b, s.command("mint --dir spaces -o root.creds root"))
+		nc := natstest.Must(natstest.Dial(url, nats.UserCredentials(filepath.Join(string(s), "root.creds")), nats.CustomInboxPrefix("_INBOX_root")))(b)
+		js := natstest.Must(natstest.LegacyJetStream(nc))(b)
+		for i := range n {
+			natstest.Must(js.Publish(fmt.Sprint("orders.", i), nil))(b)
+			name := fmt.Sprint("worker__u", i)
+			natstest.Must(js.AddConsumer("ORDERS", &nats.ConsumerConfig{Durable: name, AckPolicy: nats.AckExplicitPolicy,
+				DeliverPolicy: nats.DeliverByStartSequencePolicy, OptStartSeq: uint64(i + 1)}))(b)
+			job := natstest.Must(nc.Request("$JS.API.CONSUMER.MSG.NEXT.ORDERS."+name, nil, natstest.Patience))(b)
+			natstest.OK(b, job.AckSync())
+		}
+		nc.Close()
+		ways[size] = func(b *testing.B) {
+			for b.Loop() {
+				if plan := output(b, s.command("apply changed.yaml --plan --dir spaces")); !strings.Contains(string(plan), "processed message") {
+					b.Fatalf("the plan names no repeat:\n%s", plan)
+				}
+			}
+		}
+	}
+	timing.Turns(b, 10, ways)
+}
+
 // BenchmarkLongCompany applies 2,000 services in three accounts to a running broker. Then the last service publishes into its stream.
 func BenchmarkLongCompany(b *testing.B) {
 	n := timing.Size(2000, 24)

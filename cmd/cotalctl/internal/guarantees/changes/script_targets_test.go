@@ -3,6 +3,7 @@
 package changes
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 )
 
 // TestScriptsInEachTarget runs the scripts in testdata/script/targets once for each target of apply, which the conditions [dir], [nsc] and
@@ -98,10 +100,13 @@ func holdsCmd(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: holds STREAM N [NAME=FILTERS...]")
 	}
-	got, err := deploymentOf(ts).As("root.r", "state", args[0])
-	if ts.Check(err); got != strings.Join(args[1:], " ") {
-		ts.Fatalf("got %s", got)
-	}
+	ts.Check(retry.For(context.Background(), rig.Patience, 20*time.Millisecond, func() (again bool, err error) { // a copy takes a moment
+		got, err := deploymentOf(ts).As("root.r", "state", args[0])
+		if err == nil && got != strings.Join(args[1:], " ") {
+			return true, fmt.Errorf("got %s", got)
+		}
+		return false, err
+	}))
 }
 
 func serverCmd(ts *testscript.TestScript, neg bool, args []string) {

@@ -35,8 +35,13 @@ var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
 	{Name: "foreign stream", Run: foreignStream},
 	{Name: "foreign consumer", Run: foreignConsumer()},
 	{Name: "foreign consumer: once fitted", Run: foreignConsumer(consumer{stream: "ORDERS", name: "theirs", filter: "orders.>", ofClient: true})},
-	{Name: "archive of a work queue", Run: archivedWorkQueue, Gaps: guarantee.On("the queue has lost", onContract, onDir, onState, onConf, onNsc)},
-	{Name: "rename with a source", Run: renamedWithSource, Gaps: guarantee.On("gets it again", onContract, onDir, onState, onConf, onNsc)},
+	{Name: "archive of a work queue", Run: archivedWorkQueue},
+	{Name: "archive of a work queue: beside its worker", Run: archivedBesideWorker},
+	{Name: "rename with a source", Run: renamedWithSource},
+	{Name: "doubled archive", Run: doubledArchive},
+	{Name: "reader moves to a mirror", Run: movedToMirror},
+	{Name: "split reader", Run: splitReader, NotApplicable: keepsFilters},
+	{Name: "merged readers", Run: mergedReaders, NotApplicable: keepsFilters},
 	{Name: "mirror of a lost stream", Run: mirrorOfLostStream},
 	{Name: "single server gets peers", Run: getsPeers(true)},
 	{Name: "single server gets peers: empty store", Run: getsPeers(false)},
@@ -50,9 +55,15 @@ var messagesKept = changeSuite{Name: "2 messages kept", Checks: []changeCheck{
 	{Name: "vanished store: never made", Run: firstRunAfterOffline},
 	{Name: "vanished store: in the directory", Run: leavesOwnStore, NotApplicable: guarantee.On("it has no store of its own", onState, onConf, onNsc)},
 	{Name: "vanished store: damaged record", Run: damagedRecord, NotApplicable: guarantee.On("the record is sealed in the state", onState)},
-	{Name: "adopted source", Run: adoptedSource, NotApplicable: guarantee.On("it adopts no stream", onContract),
-		Gaps: guarantee.On("has lost its filter", onDir, onState, onConf, onNsc)},
+	{Name: "adopted source: plain", Run: adoptedSource(nats.StreamSource{Name: "ORDERS"}), NotApplicable: adoptsNothing},
+	{Name: "adopted source: filter", Run: adoptedSource(nats.StreamSource{Name: "ORDERS", FilterSubject: "orders.eu"}), NotApplicable: adoptsNothing},
+	{Name: "adopted source: other domain", Run: adoptedSource(nats.StreamSource{Name: "ORDERS", Domain: "edge"}), NotApplicable: adoptsNothing},
 }}
+
+var (
+	adoptsNothing = guarantee.On("it adopts no stream", onContract)
+	keepsFilters  = guarantee.On("it refuses another filter for a durable", onContract)
+)
 
 func limit(key string, value any) func(*site) {
 	return func(s *site) { s.streams["ORDERS"][key] = value }
@@ -199,69 +210,5 @@ func foreignConsumer(earlier ...consumer) func(*guarantee.T, *site) {
 		if s.holdings()["ORDERS/theirs"] != before {
 			t.Violated("another program's consumer was narrowed without consent")
 		}
-	}
-}
-
-// The server acknowledges the jobs that it copies, so a work queue deletes those for which no worker has a consumer yet.
-func archivedWorkQueue(t *guarantee.T, s *site) {
-	s.streams["ORDERS"]["retention"] = "workqueue"
-	removeReader(s)
-	s.deploy()
-	s.login("till").store("orders.eu")
-	s.streams["ARCHIVE"] = settings{"sources": []string{"ORDERS"}}
-	if s.change().want(0, 3).code != 0 {
-		return
-	}
-	natstest.Until(t, "the archive to take the job", func() bool {
-		stores := s.stores()
-		return stores["ARCHIVE"].State.Msgs == 1 && stores["ORDERS"].State.Msgs == 0
-	})
-	t.Violated("without consent the queue has lost its job")
-}
-
-// The new stream copies the old one, and the reader gets a new consumer on it.
-func renamedWithSource(t *guarantee.T, s *site) {
-	s.deploy()
-	s.login("till").store("orders.done")
-	if got := s.login("packer").takes("ORDERS.packing"); got != "orders.done" {
-		t.Fatalf("the control got %q", got)
-	}
-	s.streams["ORDERS"]["subjects"] = []string{"retired"}
-	s.streams["SALES"] = settings{"subjects": []string{"orders.>"}, "sources": []string{"ORDERS"}}
-	s.profiles["packer"].consume.stream = "SALES"
-	if s.change().want(0, 3).code != 0 {
-		return
-	}
-	natstest.Until(t, "the copy of the message", func() bool { return s.stores()["SALES"].State.Msgs == 1 })
-	if got := s.login("packer").takes("SALES.packing"); got != "" {
-		t.Violated("the reader has processed %s, and gets it again without consent", got)
-	}
-}
-
-// A stream in memory returns with the sequence 1 after a restart. Its mirror skips new messages until that passes the old position.
-func mirrorOfLostStream(t *guarantee.T, s *site) {
-	s.streams["ORDERS"]["storage"] = "memory"
-	s.streams["COPY"] = settings{"mirror": "ORDERS"}
-	s.deploy()
-	s.login("till").store("orders.eu")
-	natstest.Until(t, "the copy of the message", func() bool { return s.stores()["COPY"].State.Msgs == 1 })
-	s.stop()
-	s.start()
-	run := s.job().want(0, 3)
-	stores := s.stores()
-	if run.code == 0 && stores["ORDERS"].State.LastSeq < stores["COPY"].State.LastSeq {
-		checkNamed(t, run, "COPY")
-	}
-}
-
-// Another program's stream copies a part of ORDERS. A policy cannot state that filter.
-func adoptedSource(t *guarantee.T, s *site) {
-	s.deploy()
-	part := &nats.StreamSource{Name: "ORDERS", FilterSubject: "orders.eu"}
-	natstest.Must(s.path.stranger(s).AddStream(&nats.StreamConfig{Name: "EU", Sources: []*nats.StreamSource{part}}))(t)
-	s.streams["EU"] = settings{"sources": []string{"ORDERS"}}
-	s.change("--adopt", "EU").want(0, 3)
-	if s.stores()["EU"].Config.Sources[0].FilterSubject != part.FilterSubject {
-		t.Violated("without consent the source has lost its filter")
 	}
 }

@@ -19,6 +19,8 @@ func TestPlanNamesGainsAndLosses(t *testing.T) { planNames.Run(t, changePaths) }
 
 var keepsCredentials = guarantee.On("a minted credential keeps its rows until it is revoked", onContract)
 
+var keepsLimits = guarantee.ByPath{onContract: keepsCredentials[onContract], onConf: "a plain configuration has no limits for a user"}
+
 var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
 	{Name: "gain: a line", Run: gainedLine},
 	{Name: "gain: a profile", Run: gainedProfile},
@@ -38,8 +40,7 @@ var planNames = changeSuite{Name: "3 plan names it", Checks: []changeCheck{
 	{Name: "live subscription", Run: liveSubscription, NotApplicable: keepsCredentials},
 	{Name: "connected user", Run: connectedUser, NotApplicable: keepsCredentials},
 	{Name: "connected user: among others", Run: connectedAmongOthers, NotApplicable: listsNoUsers},
-	{Name: "client outside the networks", Run: outsideNetworks, Gaps: guarantee.On("does not name disconnect", onDir, onState, onNsc),
-		NotApplicable: guarantee.ByPath{onContract: keepsCredentials[onContract], onConf: "a plain configuration has no limits for a user"}},
+	{Name: "client outside the networks", Run: outsideNetworks, NotApplicable: keepsLimits},
 }}
 
 // planAndChange carries the design out, and returns the plan that came before.
@@ -271,6 +272,11 @@ func connectedUser(t *guarantee.T, s *site) {
 
 func outsideNetworks(t *guarantee.T, s *site) {
 	s.deploy()
+	s.login("till").control("news").connect()
+	s.profiles["till"].networks = []string{"127.0.0.0/8"}
+	if s.planAndChange().names("disconnect") {
+		t.Errorf("the plan disconnects a client within the networks")
+	}
 	s.login("till").control("news").connect()
 	s.profiles["till"].networks = []string{"10.0.0.0/8"}
 	plan := s.planAndChange()

@@ -41,9 +41,8 @@ func (b *backlog) restores(c *jsplan.ConsumerInfo, deletes bool) bool {
 	if !b.asBefore() {
 		return false
 	}
-	earlier := byName(b.before)
-	for _, line := range b.after {
-		gains := resources.Uncovered(line.Reach(), Reach(earlier[line.Name])) != ""
+	for _, line := range b.after.all {
+		gains := resources.Uncovered(line.Reach(), Reach(b.before.byName[line.Name])) != ""
 		if !gains || line.Names(c.Name) {
 			continue
 		}

@@ -2,6 +2,7 @@ package assess_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -76,7 +77,7 @@ func TestNewConsumer(t *testing.T) {
 			seen{someWait}, lines{begins, again + "write consumer: w"}},
 		{"has caught up", withStream(limits, replaced), seen{caughtUp}, nil},
 		{"rename without was", withStream(limits, "«w|v»: {consume: S}"), seen{someWait},
-			lines{begins, again + "give profile v was: w, or its line consumer: w"}},
+			lines{begins, again + "give profile v was: w, or its line consumer: w", "note S/w: leaves 4 waiting messages to a new consumer"}},
 		{"rename with was", withStream(limits, "«w|v»: {consume: S«|, was: w»}"), seen{someWait}, nil},
 		{"takes over a work queue", withStream(queue, replaced), seen{allWait}, lines{begins}},
 		{"from a busy worker", withStream(queue, replaced), seen{working},
@@ -115,14 +116,14 @@ func TestNarrowerFilter(t *testing.T) {
 			seen{allWait},
 			lines{"note S/v: is new, and begins with 7 stored messages", "note S/w: leaves 7 waiting messages to a new consumer"}},
 		{"the new consumer comes too late", withStream(interest, narrowed+"«|, v: {consume: {stream: S, filter: s.b}}»"), seen{allWait},
-			lines{deleted, "note S/v: is new, and begins with up to 7 stored messages",
+			lines{strings.Replace(deleted, "7", "up to 7", 1), "note S/v: is new, and begins with up to 7 stored messages",
 				"note S/v: the stream keeps no message for it until its client creates it; with create: false, apply does that now"}},
 		{"it had no reader", withStream(limits, narrowed), seen{allWait, left},
 			lines{"note S/w: the new filter passes over 7 stored messages from the time without a reader"}},
 		{"it had no reader on an interest stream", withStream(interest, narrowed), seen{allWait, left},
 			lines{"deletes S/w: the new filter deletes up to 7 messages from the time without a reader"}},
 		{"never created", withStream(limits, clientNarrows), seen{observed(ten)},
-			lines{"note S/w: does not exist yet: with the narrower filter, up to 7 waiting messages lose their reader"}},
+			lines{"note S/w: does not exist yet: with the narrower filter, 7 waiting messages lose their reader"}},
 	})
 }
 
@@ -200,5 +201,30 @@ func TestMQTTSessions(t *testing.T) {
 		{"unseen", part, nil,
 			lines{"deletes lamp: MQTT sessions may lose waiting messages with their subscriptions: they could not be counted"}},
 		{"unseen and wider", policy("«home.hall|home.>»"), nil, nil},
+	})
+}
+
+// TestCopies has what the judge on real servers does not draw.
+func TestCopies(t *testing.T) {
+	policy := func(streams, profiles string) string {
+		return "streams: {S: {subjects: s.>, «" + streams + "}}\nprofiles: {feed: {publish: s.>}, " + profiles + "}\n"
+	}
+	created := func(c *assess.Change) {
+		declared := c.Next.Shape.Declares("A")
+		c.Stores = append(c.Stores, &assess.Store{Place: c.Next.Places()[declared.ID], Store: &jsplan.Store{Declared: declared.Config}, Label: "A",
+			ConsumersKnown: true})
+	}
+	on := func(release string) func(*assess.Change) {
+		return func(c *assess.Change) { c.Stores[0].Release = release }
+	}
+	archivedQueue := policy(queue+"|"+queue+"}, A: {sources: S»", "w: {consume: S}")
+	runCases(t, harms, []policyCase{
+		{"a worker holds its jobs", archivedQueue, seen{allWait, created, on("2.14.0")}, nil},
+		{"an older server takes them", archivedQueue, seen{allWait, created, on("2.12.15")}, lines{
+			"deletes S: A acknowledges what it copies, so the queue deletes up to 10 messages that no consumer holds",
+			"deletes S: before nats-server 2.14, A takes its jobs, so that they no longer reach its workers, " +
+				"and no request to create a consumer succeeds [stops w]"}},
+		{"a copy for smaller messages", policy(limits+"|"+limits+"}, A: {sources: S, max_msg_size: 10»", ""), seen{observed(ten), created},
+			lines{"note A: stops copying from S at the first message that is above its max_msg_size"}},
 	})
 }

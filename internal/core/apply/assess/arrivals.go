@@ -1,0 +1,174 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// This file is about a new source or mirror. It goes through all that its origin has stored, as a consumer that acknowledges.
+
+func (b *backlog) ofArrivals() []apply.Item {
+	var found findings
+	b.doubled(&found)
+	b.crowdedOut(&found)
+	for _, k := range b.links {
+		b.leftOut(&found, k)
+	}
+	items := slice.Map(found, func(f finding) apply.Item { return f.item(apply.StoreName(b.Label)) })
+	for _, k := range slice.Filter(b.links, func(k link) bool { return k.is && !k.was && k.kind != republish }) {
+		items = append(items, k.from.takenJobs(k)...)
+	}
+	return items
+}
+
+// leftOut is about the messages of its origin that a source does not bring.
+func (b *backlog) leftOut(found *findings, k link) {
+	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
+	if k.startsLate() && k.from.Messages > 0 && k.from.Oldest.Before(b.Newest) {
+		say("copies from " + k.from.Label + " only what is newer than its own last message, because it has removed messages itself")
+	}
+	const size = "max_msg_size"
+	isNews := !k.was || b.Alters(size) || k.from.Alters(size)
+	if k.is && k.kind == source && isNews && lowers(resources.Change{Old: k.from.Next()[size], New: b.Next()[size]}) {
+		say("stops copying from " + k.from.Label + " at the first message that is above its " + size)
+	}
+}
+
+// brought counts the messages on some subjects of its origin that a route brings in this run.
+func (r route) brought(subjects []subject.Pattern) Amount {
+	head, holder, arrives := r.brings()
+	if !arrives {
+		return Amount{}
+	}
+	n := holder.stored(head.forward(subjects), nil)
+	n.Bound = true // the stream may drop some, or have them from an earlier time
+	return n
+}
+
+// arrivals counts the copies on some of its subjects that the stream gets in this run.
+func (b *backlog) arrivals(subjects []subject.Pattern) (n Amount) {
+	for _, r := range b.origins() {
+		if len(r.links) > 0 && r.links[0].begins() { // the others bring the same messages from further back
+			n = n.plus(r.brought(r.backward(subjects)))
+		}
+	}
+	return n
+}
+
+// carries reports whether some message has taken the route, or will.
+func (r route) carries() bool {
+	_, _, arrives := r.brings()
+	return r.hasCopied() || r.is() || arrives
+}
+
+// isNew reports whether the change opens one of the routes.
+func (f fork) isNew() bool {
+	opens := func(k link) bool { return k.is && !k.was }
+	return slices.ContainsFunc(f.one.links, opens) || slices.ContainsFunc(f.other.links, opens)
+}
+
+// doubled is about the messages that get to the stream by two routes.
+func (b *backlog) doubled(found *findings) {
+	var stored Amount
+	var origin, ofNew string
+	for _, f := range slice.Filter(forks(b, b), fork.isNew) {
+		shared := f.shared(everything, everything)
+		if slices.EqualFunc(f.one.links, f.other.links, link.equals) || shared == nil {
+			continue
+		}
+		first := f.one.brought(shared)
+		if f.one.hasCopied() {
+			first = first.plus(b.stored(f.one.forward(shared), nil))
+		}
+		if n := min(first.N, f.other.brought(shared).N); n > 0 {
+			stored = stored.plus(Amount{N: n, Bound: true})
+			origin = f.one.origin.Label
+		}
+		if f.one.is() && f.other.is() {
+			ofNew = f.one.origin.Label
+		}
+	}
+	stored.N = min(stored.N, b.arrivals(everything).N)
+	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
+	found.count(cause, apply.Deletes, stored, "message", "gets %s a second time: the messages of "+origin+" reach it twice")
+	if ofNew != "" {
+		found.say(cause, apply.Note, "new messages of "+ofNew+" reach it twice")
+	}
+}
+
+// crowdedOut is about the messages that a stream deletes to make room for the copies.
+func (b *backlog) crowdedOut(found *findings) {
+	arriving := b.arrivals(everything)
+	if b.Messages == 0 || arriving.N == 0 {
+		return
+	}
+	var lost uint64
+	if most := uint64(max(0, resources.Number(b.Next()["max_msgs"]))); most > 0 && b.Next()["discard"] != "new" {
+		lost = b.Messages + arriving.N - min(most, b.Messages+arriving.N)
+	}
+	bytes := b.Bytes
+	for _, r := range slice.Filter(b.origins(), func(r route) bool { return r.brought(everything).N > 0 }) {
+		bytes += r.origin.Bytes + r.origin.Messages*sourceHeader
+		if resources.Number(b.Next()["max_msgs_per_subject"]) > 0 {
+			lost += min(arriving.N, b.stored(r.forward(r.origin.families(everything, nil)), nil).N)
+		}
+	}
+	if most := resources.Number(b.Next()["max_bytes"]); most > 0 && bytes > uint64(most) && b.Next()["discard"] != "new" {
+		lost = b.Messages
+	}
+	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
+	found.count(cause, apply.Deletes, Amount{N: min(lost, b.Messages), Bound: true}, "message", "to make room for the new copies, it deletes %s")
+}
+
+// sourceHeader is about the size of the header that a server adds to a message from a source.
+const sourceHeader = 150
+
+// takenJobs is about a work queue that another stream begins to copy. The queue keeps a copied job only while a consumer waits for it.
+func (b *backlog) takenJobs(k link) []apply.Item {
+	if b.retention() != workQueue {
+		return nil
+	}
+	var wanted []subject.Pattern
+	var waits bool
+	for _, d := range b.deliveries {
+		switch {
+		case d.step != nil:
+			wanted = append(wanted, d.step.Declared.Filters()...)
+		case d.consumer != nil:
+			wanted = append(wanted, d.consumer.Config.Filters()...)
+		default:
+			waits = waits || len(d.is) > 0
+		}
+	}
+	var found findings
+	copier := k.to
+	cause := delivery{beside: copier.Label, step: ofStore}
+	acknowledges := copier.Label + " acknowledges what it copies, so the queue "
+	switch {
+	case b.CopiesCompete():
+		wanted = nil
+		found.say(cause, harmIf(b.Actual != nil), "before nats-server 2.14, "+copier.Label+
+			" takes its jobs, so that they no longer reach its workers, and no request to create a consumer succeeds")
+	case waits && b.change.Old != nil:
+		found.say(cause, apply.Note, acknowledges+"keeps no message for a consumer that its client has not created yet")
+	}
+	if k.begins() {
+		lost := b.stored(everything, wanted)
+		lost.Bound = lost.Bound || k.startsLate() || k.hasCopied || b.CopiesCompete()
+		found.count(cause, apply.Deletes, lost, "message", acknowledges+"deletes %s that no consumer holds")
+	}
+	return slice.Map(found, func(f finding) apply.Item {
+		item := f.item(apply.StoreName(b.Label))
+		if b.CopiesCompete() && f.noun == "" {
+			item.Stops = strings.Join(sorted.Keys(b.after.byProfile), ",")
+		}
+		return item
+	})
+}

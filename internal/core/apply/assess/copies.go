@@ -1,0 +1,302 @@
+package assess
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
+	"github.com/cotalctl/cotalctl/internal/nats/renaming"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// link copies messages from one stream into another of the same account.
+type link struct {
+	from, to *backlog
+	kind     linkKind
+	selects  []renaming.Rename // what it takes, and under which subjects. Empty means all, unchanged.
+
+	hasCopied bool // it exists, or did in an earlier version
+	was, is   bool // it exists before the run, and after it
+}
+
+type linkKind int
+
+const (
+	mirror    linkKind = iota // a copy keeps its sequence
+	source                    // a copy gets a new sequence
+	republish                 // as a source, but only for the messages that are stored while it exists
+)
+
+func (k link) equals(other link) bool {
+	return k.from == other.from && k.to == other.to && k.kind == other.kind
+}
+
+// begins reports whether the link goes through the stored messages of its origin in this run.
+func (k link) begins() bool {
+	passesOverAll := k.startsLate() && k.from.Newest.Before(k.to.Newest)
+	return k.is && !k.was && k.kind != republish && !passesOverAll
+}
+
+// startsLate reports whether the link is a new source that leaves out what is older than the last message of its stream. A server does
+// that once a stream has removed its first message.
+func (k link) startsLate() bool { return k.kind == source && k.is && !k.hasCopied && k.to.First > 1 }
+
+// readLinks finds the links in the settings that each stream had, has and gets.
+func (l *ledger) readLinks() {
+	var captured, captures subject.Table[*backlog]
+	for _, b := range l.streams {
+		captured.Add(b, b.Actual.Patterns("subjects")...)
+		captures.Add(b, b.Next().Patterns("subjects")...)
+	}
+	for _, b := range l.streams {
+		for _, former := range jsplan.FormerRoutes(b.Actual) {
+			b.addLinks(former, &captured, func(k *link) { k.hasCopied = true })
+		}
+		b.addLinks(b.Actual, &captured, func(k *link) {
+			k.hasCopied = true
+			k.was = true
+		})
+		b.addLinks(b.Next(), &captures, func(k *link) { k.is = !k.from.Deleted && !k.to.Deleted })
+	}
+}
+
+// addLinks marks the links of one configuration. captures has the streams by the subjects that they store at that time.
+func (b *backlog) addLinks(config resources.Config, captures *subject.Table[*backlog], mark func(*link)) {
+	add := func(k link) {
+		if k.from == nil || k.from.Account != k.to.Account || k.from == k.to {
+			return
+		}
+		at := slices.IndexFunc(k.to.links, k.equals)
+		if at < 0 {
+			at = len(k.to.links)
+			k.to.links = append(k.to.links, k)
+		}
+		mark(&k.to.links[at])
+		k.from.isCopied = k.from.isCopied || k.kind != republish && k.to.links[at].is
+	}
+	copies := func(kind linkKind, s *server.StreamSource) {
+		if s != nil && s.External == nil {
+			add(link{from: b.byPlace[travel.Place{Account: b.Account, Stream: s.Name}], to: b, kind: kind, selects: selection(s)})
+		}
+	}
+	routes := routesOf(config)
+	copies(mirror, routes.Mirror)
+	for _, s := range routes.Sources {
+		copies(source, s)
+	}
+	if r := routes.RePublish; r != nil {
+		rename := renameOf(r.Source, r.Destination)
+		for _, to := range captures.Overlapping(rename.To) {
+			add(link{from: b, to: to, kind: republish, selects: []renaming.Rename{rename}})
+		}
+	}
+}
+
+// routeSettings are those of a stream that move or rename messages.
+type routeSettings struct {
+	Mirror    *server.StreamSource
+	Sources   []*server.StreamSource
+	RePublish *server.RePublish
+	Transform *server.SubjectTransformConfig `json:"subject_transform"`
+}
+
+func routesOf(config resources.Config) (r routeSettings) {
+	text, _ := json.Marshal(jsplan.Routes(config)) // they were read from JSON
+	_ = json.Unmarshal(text, &r)
+	return r
+}
+
+func selection(s *server.StreamSource) (selects []renaming.Rename) {
+	if s.FilterSubject != "" {
+		selects = append(selects, renaming.Unchanged(subject.Pattern(s.FilterSubject)))
+	}
+	for _, t := range s.SubjectTransforms {
+		selects = append(selects, renameOf(t.Source, t.Destination))
+	}
+	return selects
+}
+
+func renameOf(src, dest string) renaming.Rename {
+	if src == "" {
+		src = ">"
+	}
+	if dest == "" {
+		return renaming.Unchanged(subject.Pattern(src))
+	}
+	return renaming.New(subject.Pattern(src), dest)
+}
+
+// transforms returns the subject_transform that a stream had, has and gets. Each also renames the copies that arrive.
+func (b *backlog) transforms() (all []renaming.Rename) {
+	for _, config := range append(jsplan.FormerRoutes(b.Actual), b.Actual, b.Next()) {
+		if config["subject_transform"] != nil {
+			t := routesOf(config).Transform
+			all = append(all, renameOf(t.Source, t.Destination))
+		}
+	}
+	return all
+}
+
+func renamed(subjects []subject.Pattern, renames []renaming.Rename) (out []subject.Pattern) {
+	for _, r := range renames {
+		for _, p := range subjects {
+			if there, _ := r.Apply(p); there != "" {
+				out = slice.AppendNew(out, there)
+			}
+		}
+	}
+	return out
+}
+
+// route leads from an origin to a stream. A stream is its own origin by the route without links.
+type route struct {
+	origin *backlog
+	links  []link
+}
+
+// mostRoutes limits the routes from one origin that are followed. Their number can grow exponentially, and two show that copies meet.
+const mostRoutes = 4
+
+// origins returns the routes that lead to the stream. One can pass a stream twice, if a new link leads back the way of a former one.
+func (b *backlog) origins() []route {
+	if b.routes != nil {
+		return b.routes
+	}
+	b.routes = []route{{origin: b}}
+	reached := map[*backlog]int{b: 1}
+	for i := 0; i < len(b.routes); i++ {
+		rest := b.routes[i]
+		for _, k := range rest.origin.links {
+			loops := slices.ContainsFunc(rest.links, k.equals)
+			isIgnored := k.kind == source && len(rest.links) > 0 && rest.links[0].kind == republish // a stream stores no such message
+			if reached[k.from] < mostRoutes && !loops && !isIgnored {
+				reached[k.from]++
+				b.routes = append(b.routes, route{k.from, slices.Concat([]link{k}, rest.links)})
+			}
+		}
+	}
+	return b.routes
+}
+
+func (r route) all(holds func(link) bool) bool {
+	return !slices.ContainsFunc(r.links, func(k link) bool { return !holds(k) })
+}
+
+// hasCopied reports whether messages may have taken the route before the run.
+func (r route) hasCopied() bool { return r.all(func(k link) bool { return k.hasCopied }) }
+
+// was and is report whether new messages take the route before the run, and after it.
+func (r route) was() bool { return r.all(func(k link) bool { return k.was }) }
+func (r route) is() bool  { return r.all(func(k link) bool { return k.is }) }
+
+// keepsSequences reports whether a message has the same sequence at both ends. That ends when an origin counts from 1 again.
+func (r route) keepsSequences() bool {
+	return r.all(func(k link) bool { return k.kind == mirror && (k.was || k.is) && !k.to.Outlives(k.from.Store.Store) })
+}
+
+// keepsSubjects reports whether every message takes the route, and keeps its subject.
+func (r route) keepsSubjects() bool {
+	return r.all(func(k link) bool { return k.selects == nil && k.to.transforms() == nil })
+}
+
+// brings splits a route that brings stored messages in this run. Those are now in the stream at the end of head.
+func (r route) brings() (head route, from *backlog, ok bool) {
+	at := slices.IndexFunc(r.links, link.begins)
+	if at < 0 {
+		return r, nil, false
+	}
+	head = route{r.origin, r.links[:at]}
+	tail := route{links: r.links[at:]}
+	return head, r.links[at].from, head.hasCopied() && tail.is()
+}
+
+// forward returns the subjects that some subjects of the origin can have at the end of the route.
+func (r route) forward(subjects []subject.Pattern) []subject.Pattern {
+	for _, k := range r.links {
+		if k.selects != nil {
+			subjects = renamed(subjects, k.selects)
+		}
+		subjects = slice.AppendNew(renamed(subjects, k.to.transforms()), subjects...)
+	}
+	return subjects
+}
+
+// backward is the reverse of forward.
+func (r route) backward(subjects []subject.Pattern) []subject.Pattern {
+	for _, k := range slices.Backward(r.links) {
+		subjects = slice.AppendNew(renamed(subjects, slice.Map(k.to.transforms(), renaming.Rename.Reverse)), subjects...)
+		if k.selects != nil {
+			subjects = renamed(subjects, slice.Map(k.selects, renaming.Rename.Reverse))
+		}
+	}
+	return subjects
+}
+
+// fork is two routes from one origin.
+type fork struct{ one, other route }
+
+// forks returns the ways in which two streams can have copies of the same message. Routes that begin with the same existing link are left
+// out, because they fork at a nearer origin.
+func forks(one, other *backlog) (all []fork) {
+	byOrigin := slice.Group(other.origins(), func(r route) *backlog { return r.origin })
+	for _, a := range one.origins() {
+		for _, b := range byOrigin[a.origin] {
+			together := len(a.links) > 0 && len(b.links) > 0 && a.links[0].equals(b.links[0])
+			if !together || a.links[0].begins() && !a.links[0].hasCopied {
+				all = append(all, fork{a, b})
+			}
+		}
+	}
+	return all
+}
+
+// shared returns the subjects of the origin that arrive as some subjects at one end, and as others at the other end.
+func (f fork) shared(atOne, atOther []subject.Pattern) []subject.Pattern {
+	return subject.Common(f.one.backward(atOne), f.other.backward(atOther)...)
+}
+
+func (f fork) keepsSequences() bool { return f.one.keepsSequences() && f.other.keepsSequences() }
+
+// hasAllOf returns a fork by which the stream is sure to have each message of another one after a sequence, under the same subject.
+func (b *backlog) hasAllOf(other *backlog, after uint64) (fork, bool) {
+	for _, f := range forks(other, b) {
+		onlyCopies := f.one.all(func(k link) bool {
+			return k.was && len(k.to.links) == 1 && len(k.to.Actual.Patterns("subjects")) == 0 && k.from.holdsAllFor(f, other, after)
+		})
+		getsAll := f.other.all(func(k link) bool {
+			caughtUp := k.was && k.kind == mirror && !k.is && k.from.count(portion{everything, nil, k.to.Last, unbounded}).N == 0
+			return k.kind != republish && (k.is || caughtUp) && k.to.holdsAllFor(f, other, after) && k.to.hasRoomFor(k)
+		})
+		if onlyCopies && getsAll && f.one.keepsSubjects() && f.other.keepsSubjects() {
+			return f, true
+		}
+	}
+	return fork{}, false
+}
+
+// holdsAllFor reports whether the stream has removed none of the messages that another stream of a fork has after a sequence.
+func (b *backlog) holdsAllFor(f fork, other *backlog, after uint64) bool {
+	first := uint64(1)
+	if f.keepsSequences() {
+		first = max(first, other.First, after+1)
+	}
+	keeps := b.retention() == limits || b.retention() == workQueue && !b.isCopied
+	deletes := slices.ContainsFunc(b.ofSettings(false), func(i apply.Item) bool { return i.Messages != nil })
+	return keeps && b.First <= first && b.Gaps == 0 && !b.Deleted && !deletes
+}
+
+// hasRoomFor reports whether the limits of the stream let it keep what a link brings.
+func (b *backlog) hasRoomFor(k link) bool {
+	tooLow := func(limit string) bool {
+		change := resources.Change{Old: k.from.Next()[limit], New: b.Next()[limit]}
+		isShared := limit != "max_age" && len(b.links) > 1 && resources.Number(change.New) > 0
+		return lowers(change) || isShared
+	}
+	return !k.begins() || !slices.ContainsFunc([]string{"max_msgs", "max_msgs_per_subject", "max_bytes", "max_age"}, tooLow)
+}

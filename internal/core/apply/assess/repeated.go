@@ -1,0 +1,224 @@
+package assess
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// repeated is about the messages that a consumer has processed, and that an heir gets again.
+func (b *backlog) repeated(d delivery) {
+	if d.consumer == nil || d.consumer.MostProcessed() == 0 {
+		return
+	}
+	had := portion{subjects: d.filters(), through: d.consumer.Delivered.Seq}
+	heirs, again := b.heirsOf(d, had, func(g gain, p portion) Amount { return b.getsAgain(g, d.consumer.ConsumerInfo, p) })
+	if heirs == nil {
+		return
+	}
+	again.N = min(again.N, d.consumer.MostProcessed())
+	if !slices.ContainsFunc(heirs, func(g gain) bool { return g.on != b }) && b.arrivals(everything).N == 0 {
+		again.N = min(again.N, b.processed(d.consumer.ConsumerInfo, had).N)
+	}
+	effect := b.ofLeaving(d)
+	if !slices.ContainsFunc(heirs, func(g gain) bool { return !b.startsAsDocumented(g, d) }) {
+		effect = apply.Note
+	}
+	first := heirs[0]
+	d.group = first.Name
+	text := first.label(b) + " takes its place and gets %s again"
+	switch {
+	case first.on == b && first.Names(d.name):
+		text = "gets %s again, as new copies"
+	case len(d.is) > 0 && d.isReadBy(first.Profile):
+		text = first.label(b) + " of the same profile gets %s again"
+	}
+	b.found.count(d, effect, again, "processed message", text+b.toAvoid(d, first))
+}
+
+// interrupted is about the messages that a worker may be processing, and that an heir gets too.
+func (b *backlog) interrupted(d delivery) {
+	if d.consumer == nil || d.consumer.Unacked == 0 {
+		return
+	}
+	held := portion{subjects: d.filters(), after: d.consumer.AckFloor.Seq, through: d.consumer.Delivered.Seq}
+	heirs, again := b.heirsOf(d, held, b.reaches)
+	effect := apply.Note
+	if b.retention() == workQueue && slices.ContainsFunc(heirs, func(g gain) bool { return g.on == b }) {
+		effect = b.inFlight()
+	}
+	text := "the other consumer gets %s again"
+	if len(heirs) > 0 && heirs[0].on == b && heirs[0].Names(d.name) {
+		text = "gets %s again, as new copies"
+	}
+	again.N = min(again.N, d.consumer.Unacked)
+	b.found.count(d, effect, again, unackedMessage, text)
+}
+
+// heirsOf returns the lines that gain messages of a portion which a delivery has had, and how many. The lines of its own readers count for
+// all subjects, and those of other profiles for the subjects that it loses.
+func (b *backlog) heirsOf(d delivery, had portion, count func(gain, portion) Amount) (heirs []gain, n Amount) {
+	add := func(gains []gain, p portion) {
+		for _, g := range gains {
+			if gained := count(b.forHolder(g, d), p); gained.N > 0 {
+				heirs = append(heirs, g)
+				n = n.plus(gained)
+			}
+		}
+	}
+	add(b.ownLines(d), had)
+	if kept, loses := b.keeps(d); loses && len(d.was) > 0 {
+		add(b.takers(d, had.subjects), portion{had.subjects, kept, had.after, had.through})
+	}
+	add(b.inPlaceOf(d.consumer), had)
+	return heirs, n
+}
+
+// startsAsDocumented reports whether a line is new, and begins with what its stream holds. The manual says that it does, so that needs no
+// consent. It does if the line only has another name for the consumer.
+func (b *backlog) startsAsDocumented(g gain, d delivery) bool {
+	renames := g.on == b && (len(d.is) == 0 && b.isMeant(g, d, nil) || g.Profile == "")
+	isNew := g.how == begins || g.how == resumes && !g.consumer.Left
+	return isNew && !renames && g.on.arrivals(g.Reach()).N == 0
+}
+
+// getsAgain counts the messages of a portion that a consumer has processed, and that a line gains.
+func (b *backlog) getsAgain(g gain, c *jsplan.ConsumerInfo, had portion) Amount {
+	if g.how == resumes && g.hasNothingLeft() {
+		g.stored = portion{}
+	}
+	var again Amount
+	for _, m := range b.meetings(g, had) {
+		processed := c.MostProcessed()
+		if m.holder == b || b.First <= 1 && b.Gaps == 0 { // otherwise a copy may have what this stream has removed
+			processed = b.processed(c, m.here).N
+		}
+		again.N += min(processed, m.there.N)
+	}
+	again.Bound = true // it may have skipped some under an earlier filter
+	return again
+}
+
+// hasNothingLeft reports whether the consumer keeps its filters, and has delivered all that they select.
+func (g gain) hasNothingLeft() bool {
+	c := g.consumer
+	return c.Pending+c.Unacked == 0 && (g.ofHolders() || portion{subjects: g.Reach(), except: c.Config.Filters(), through: unbounded}.isEmpty())
+}
+
+// meeting is a way in which a line gains copies of a portion of a stream.
+type meeting struct {
+	here   portion  // the part of that portion
+	holder *backlog // where the copies are now
+	there  Amount   // how many it has of them
+}
+
+// meetings follows a portion of the stream to the copies that a line gains: those that its stream has, and those that arrive there.
+func (b *backlog) meetings(g gain, p portion) (all []meeting) {
+	for _, f := range slice.Filter(forks(b, g.on), func(f fork) bool { return f.one.hasCopied() }) {
+		gained := g.stored
+		head, holder, arrives := f.other.brings()
+		switch {
+		case arrives && f.keepsSequences() && g.consumer == nil:
+			gained = portion{subjects: g.Reach(), except: gained.except, after: g.on.startOf(g.Line), through: unbounded}
+		case arrives:
+			gained = portion{subjects: g.Reach(), through: unbounded}
+		case f.other.hasCopied():
+			holder = g.on
+		default:
+			continue
+		}
+		shared := f.shared(p.subjects, gained.subjects)
+		here := p
+		here.subjects = subject.Common(f.one.forward(shared), p.subjects...)
+		there := gained
+		there.subjects = head.forward(shared)
+		if !arrives {
+			there.subjects = subject.Common(there.subjects, gained.subjects...)
+		}
+		if f.one.keepsSubjects() && f.other.keepsSubjects() {
+			here.except = slices.Concat(p.except, gained.except)
+			there.except = here.except
+		}
+		if f.keepsSequences() {
+			there.after = max(p.after, gained.after)
+			there.through = p.through
+			here.after = there.after
+		}
+		if n := holder.count(there); n.N > 0 {
+			all = append(all, meeting{here, holder, n})
+		}
+	}
+	return all
+}
+
+// reaches counts the messages of a portion of the stream that a line may gain.
+func (b *backlog) reaches(g gain, p portion) (n Amount) {
+	for _, m := range b.meetings(g, p) {
+		n.N += min(m.there.N, b.count(m.here).N)
+	}
+	n.Bound = true
+	return n
+}
+
+// toAvoid says how an heir can go on where a delivery stands.
+func (b *backlog) toAvoid(d delivery, heir gain) string {
+	replaces := heir.on == b && len(d.is) == 0
+	switch {
+	case !b.change.Next.Policy && replaces, heir.Profile == "":
+		return "; to keep the position, keep the name"
+	case !b.change.Next.Policy || heir.how != begins:
+		return ""
+	}
+	var remedies []remedy
+	if replaces && b.isMeant(heir, d, nil) {
+		old := d.was[0]
+		keep := remedy{"consumer: " + strconv.Quote(old.Name), "to keep the position, write consumer: " + old.Name}
+		word, _, _ := strings.Cut(old.Name, "__")
+		if word == apply.FirstName(b.change.Old.Contract, old.Profile) && word != heir.Profile {
+			was := remedy{KeyWas + ": " + word, "to keep the position, give profile " + heir.Profile + " was: " + word}
+			if text := b.advise(heir.Line, repeats, was); text != "" && b.advise(heir.Line, repeats, keep) != "" {
+				return text + ", or its line consumer: " + old.Name
+			}
+			remedies = append(remedies, was)
+		}
+		remedies = append(remedies, keep)
+	}
+	if slices.ContainsFunc(forks(b, heir.on), fork.keepsSequences) && !strings.Contains(heir.Name, "{") {
+		after := "after: " + b.Label + "/" + d.name
+		if !heir.Standing {
+			after = "create: false, " + after
+		}
+		remedies = append(remedies, remedy{after, "to start after them, add " + after + " to its line"})
+	}
+	return b.advise(heir.Line, repeats, remedies...)
+}
+
+// readTwice names the profiles that get a message from two streams, and did not before.
+func (l *ledger) readTwice() (items []apply.Item) {
+	for _, profile := range sorted.Keys(l.heirs.byProfile) {
+		earlier := map[*gain]bool{}
+		for _, g := range l.heirs.byProfile[profile] {
+			met := slice.Filter(g.on.linesNear(profile, g.Reach()), func(other *gain) bool { return earlier[other] })
+			earlier[g] = true
+			if at := slices.IndexFunc(met, g.newlyOverlaps); at >= 0 {
+				items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindProfile, Name: profile, Effect: apply.Note,
+					Text: "can get a message twice, from " + met[at].on.Label + " and from " + g.on.Label})
+			}
+		}
+	}
+	return items
+}
+
+// newlyOverlaps reports whether the change lets two lines on different streams select copies of one message.
+func (g gain) newlyOverlaps(other *gain) bool {
+	return g.on != other.on && slices.ContainsFunc(forks(g.on, other.on), func(f fork) bool {
+		isNew := g.how != stays || other.how != stays || f.isNew()
+		return isNew && f.one.carries() && f.other.carries() && f.shared(g.Reach(), other.Reach()) != nil
+	})
+}
