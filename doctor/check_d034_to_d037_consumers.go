@@ -130,6 +130,7 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 		n := 0
 		f.unseen = h.eachConsumer(j.known(h), func(c seenConsumer) {
 			switch excess := j.excess(h, c); {
+			case h.servesCopy(c):
 			case excess != nil:
 				f.rows = append(f.rows, *excess)
 			case c.push() != "" || len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) > 0:
@@ -190,7 +191,7 @@ func judgePush(j *judging) []Result {
 		f.unseen = h.eachConsumer(func(string) bool { return true }, func(c seenConsumer) {
 			to := c.push()
 			switch {
-			case to == "", j.keptForMQTT(h, c.stream) && strings.HasPrefix(to, "$MQTT."):
+			case to == "", j.keptForMQTT(h, c.stream) && strings.HasPrefix(to, "$MQTT."), h.servesCopy(c):
 			case j.expect.Shape.Unmanaged(h.account, c.stream) && len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) == 0 &&
 				!j.open[[2]string{h.account, c.stream}]: // no profile is allowed to create such a consumer
 			case j.expect.Shape.IsInbox(to) && (j.open[[2]string{h.account, c.stream}] && !c.durable() || j.mayPush(h, c)):
@@ -206,6 +207,16 @@ func judgePush(j *judging) []Result {
 		}
 		return f
 	})
+}
+
+// servesCopy reports whether a server has made a consumer for the source or mirror of another stream in the account.
+func (h *seenAccount) servesCopy(c seenConsumer) bool {
+	copier := h.streams[jsplan.CopierOf(c.Config)]
+	if copier == nil || !strings.HasPrefix(c.push(), "$JS.") {
+		return false
+	}
+	st, _ := copier.lead()
+	return st != nil && slices.Contains(jsplan.Origins(st.Config), c.stream)
 }
 
 // mayPush reports whether a consumer matches a declaration that lets the client choose the deliver subject.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
@@ -101,7 +102,7 @@ func externalOrigins(config resources.Config) (names []string) {
 	return names
 }
 
-// judgeOrigins (D066) reports mirrors and sources that copy nothing.
+// judgeOrigins (D066) reports mirrors and sources that copy nothing, and mirrors that skip messages.
 func judgeOrigins(j *judging) []Result {
 	if j.snap.Health == nil {
 		return nil
@@ -120,7 +121,15 @@ func judgeOrigins(j *judging) []Result {
 			for _, o := range st.Origins {
 				f.got = "every origin is in contact"
 				r := Result{Object: h.streamObject(s.name), Server: at(server), Status: Pass, Hint: hint}
+				skipped := uint64(0)
+				if st.Config["mirror"] != nil && inAccount(o.Name) {
+					skipped = skips(st, slice.Find(streams, func(other *seenStream) bool { return other.name == o.Name }))
+				}
 				switch {
+				case skipped > 0:
+					r.Status = Fail
+					r.Got = fmt.Sprintf("is ahead of %s, which has begun again, and so skips its first %s", o.Name, textfmt.Count(int(skipped), "message"))
+					r.Hint = "a mirror cannot go back: declare a mirror with a new name, and move its readers there; a source follows such a restart"
 				case o.Error == originNotFound && inAccount(o.Name):
 					r.Got = "does not copy from " + o.Name + " yet, which was created after it"
 					r.Hint = "the server tries again by itself, within two minutes"
@@ -143,6 +152,16 @@ func judgeOrigins(j *judging) []Result {
 		}
 		return f
 	})
+}
+
+// skips returns the last sequence of a mirror if its origin counts from 1 again and has not reached that, and otherwise 0. A mirror that
+// was only read later than its origin is ahead too, but then it has the newest message.
+func skips(mirror *Stream, of *seenStream) uint64 {
+	origin, _ := of.lead()
+	if origin == nil || origin.Last >= mirror.Last || origin.Last > 0 && !origin.Newest.After(mirror.Newest) {
+		return 0
+	}
+	return mirror.Last
 }
 
 // judgeRedundancy (D067) advises on streams with one replica in a cluster that could have three.

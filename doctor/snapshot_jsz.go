@@ -31,7 +31,8 @@ type Stream struct {
 	Origins  []Origin `json:"origins,omitempty"` // its mirror or sources, which only the leader reports on
 	Orphan   bool     `json:"orphan,omitempty"`  // the server is in a cluster that has not given it this stream
 
-	// In a cluster, the first and the last message, their times, and when the cluster made the stream.
+	// In a cluster, the first and the last message, their times, and when the cluster made the stream. A mirror and its origin have the
+	// last message and its time on a single server too.
 	First   uint64    `json:"first_seq,omitempty"`
 	Last    uint64    `json:"last_seq,omitempty"`
 	Oldest  time.Time `json:"first_ts,omitzero"`
@@ -133,8 +134,16 @@ type accountData struct {
 // streams returns the copies of a server. If it is clustered, each should have a Raft group, even with one replica.
 func (a *accountData) streams(clustered bool) []Stream {
 	out := []Stream{}
+	mirrored := map[string]bool{}
+	for _, st := range a.Streams {
+		mirrored[cmp.Or(st.Mirror, &originData{}).Name] = true
+	}
 	for _, st := range a.Streams {
 		one := st.read()
+		if st.Mirror != nil || mirrored[st.Name] {
+			one.Last = st.State.Last
+			one.Newest = st.State.Newest
+		}
 		one.Orphan = clustered && st.RaftGroup == ""
 		out = append(out, one)
 	}
