@@ -68,6 +68,7 @@ func (c Change) Flows() ([]apply.Item, error) {
 	for _, s := range c.Stores {
 		items = append(items, x.turnedAway(s)...)
 		x.unwanted(s)
+		x.emptied(s)
 	}
 	if before.Cut || after.Cut {
 		x.notes[note{kind: c.Next.kind(), name: c.Next.Name, text: "not all gains and losses are known: " + travel.WhyCut}] = nil

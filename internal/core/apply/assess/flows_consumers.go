@@ -133,8 +133,22 @@ func (x *comparison) unwanted(s *Store) {
 	was, is := x.wanted(s)
 	republished := subject.Common(subject.Common(was, rename.From), x.before.Holds(s.Place)...)
 	lost := slice.Filter(republished, func(p subject.Pattern) bool { return !subject.CoveredBy(p, is) })
-	const why = " republishes only what a consumer wants, so some of its messages no longer reach "
-	for _, there := range x.after.Onward(travel.Place{Account: s.Account}, renamed(lost, []renaming.Rename{rename})) {
+	x.sayOnward(s, renamed(lost, []renaming.Rename{rename}), " republishes only what a consumer wants, so some of its messages no longer reach ")
+}
+
+// emptied is about a stream that goes on republishing, but without the payloads.
+func (x *comparison) emptied(s *Store) {
+	if s.Actual[contract.KeyRepublish] == nil || s.Next()[contract.KeyRepublish] == nil {
+		return
+	}
+	if route := routesOf(s.Next()).RePublish; route.HeadersOnly && !routesOf(s.Actual).RePublish.HeadersOnly {
+		x.sayOnward(s, []subject.Pattern{renameOf(route.Source, route.Destination).To}, " republishes only headers, so its payloads no longer reach ")
+	}
+}
+
+// sayOnward adds a note about a stream for each receiver of some subjects that it republishes.
+func (x *comparison) sayOnward(s *Store, subjects []subject.Pattern, why string) {
+	for _, there := range x.after.Onward(travel.Place{Account: s.Account}, subjects) {
 		for _, e := range x.after.receivers.at(there.Place, patterns(there.May.Pub.Allow)...) {
 			x.say(e.Place, false, s.Label+why, e.profile)
 		}

@@ -16,11 +16,12 @@ import (
 //   - Who gets it now? Each line of the new version has a gain: the messages that it delivers, and did not before (gains.go).
 //   - Is it the same message? Mirrors, sources and republishing lead from its origin to its copies (copies.go).
 //
-// The answers are compared in three files:
+// The answers are compared in four files:
 //
 //   - stranded.go: a consumer was owed a message, loses it, and no heir is sure to get it.
 //   - repeated.go: a consumer has processed a message, and an heir may get it.
 //   - arrivals.go: a new source or mirror brings a stream a message twice, or makes a stream delete one.
+//   - subscribers.go: a subscriber has had a message, and a stream republishes a copy of it.
 //
 // An heir of a consumer is another line of the same profile, or a line that gains the subjects which the consumer loses. A server tells
 // positions and counts, but not which messages those are. So a figure is often an upper bound, and an heir counts only if it is sure.
@@ -87,7 +88,7 @@ func (l *ledger) items() (items []apply.Item) {
 		items = append(items, append(own, b.found.items(b.Label)...)...)
 	}
 	if l.change.Moment != Done {
-		items = append(items, l.readTwice()...)
+		items = slices.Concat(items, l.readTwice(), l.republishedAgain())
 	}
 	return items
 }

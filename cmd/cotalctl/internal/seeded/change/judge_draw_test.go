@@ -13,6 +13,23 @@ import (
 // judgeWriter is the service that publishes the numbered messages. It has no lines, so no edit is about it.
 var judgeWriter = flowService{ID: -1, Name: "writer", Publish: "t.*", Users: []string{"main"}}
 
+// tap is the service that subscribes to what the writer publishes, and to what the streams republish.
+func (p flowPolicy) tap() flowService {
+	return flowService{ID: -2, Name: judgeTap, Subscribe: "[" + strings.Join(p.tapped(), ", ") + "]", Users: []string{"main"}}
+}
+
+const judgeTap = "tap"
+
+func (p flowPolicy) tapped() []string {
+	subjects := []string{judgeWriter.Publish}
+	for _, s := range p.Streams {
+		if _, dest, republishes := strings.Cut(s.Settings["republish"], `dest: "`); republishes {
+			subjects = append(subjects, strings.Split(dest, ".")[0]+".*")
+		}
+	}
+	return subjects
+}
+
 // judgeCopies change which stream holds whose messages, and where a service reads them.
 var judgeCopies = []flowEditKind{
 	{"add an archive", 70, (*flowEdit).addArchive},
@@ -27,6 +44,7 @@ var judgeCopies = []flowEditKind{
 	{"rename a stream beside the old one", 25, func(e *flowEdit) { e.renameStream(false) }},
 	{"let a mirror take over", 100, (*flowEdit).promoteMirror},
 	{"change republish", 50, (*flowEdit).republish},
+	{"republish a new source", 15, func(e *flowEdit) { e.addSource(); e.republish() }},
 	{"change subject_transform", 30, (*flowEdit).transform},
 }
 
@@ -34,6 +52,11 @@ var judgeCopies = []flowEditKind{
 var judgeCalls = []flowEditKind{
 	{"limit a login", 100, (*flowEdit).limitLogin},
 	{"limit the size of messages", 40, func(e *flowEdit) { e.stream.Settings["max_msg_size"] = "200" }},
+	{"republish only headers", 100, func(e *flowEdit) {
+		if route := e.stream.Settings["republish"]; route != "" {
+			e.stream.Settings["republish"] = "{headers_only: true, " + route[1:]
+		}
+	}},
 }
 
 // judgeFirst draws a first policy. Its streams may be in memory, and a service may read one with a library that names no consumer.

@@ -12,10 +12,11 @@ import (
 func TestJudgeFixed(t *testing.T) {
 	t.Parallel()
 	const (
-		plain    = "S t.1 t.2; "
-		interest = "S t.1 t.2 retention=interest; "
-		queue    = "S t.1 t.2 retention=workqueue; "
-		feeds    = `S t.1 t.2 retention=interest republish={src:_t.*,_dest:_"r.{{wildcard(1)}}"}; F r.1 r.2; f F!; `
+		plain     = "S t.1 t.2; "
+		interest  = "S t.1 t.2 retention=interest; "
+		queue     = "S t.1 t.2 retention=workqueue; "
+		republish = `republish={src:~t.*,~dest:~"r.{{wildcard(1)}}"}`
+		feeds     = "S t.1 t.2 retention=interest " + republish + "; F r.1 r.2; f F!; "
 	)
 	for name, tt := range map[string]struct {
 		harm     *judgeKind // that some traffic must bring about; may be nil
@@ -31,6 +32,8 @@ func TestJudgeFixed(t *testing.T) {
 		"a source leads back":                {judgeDoubled, []string{plain + "T t.3 sources=[S]; a S", plain + "T t.3; a S", "S t.1 t.2 sources=[T]; T t.3; a S"}},
 		"a mirror takes over":                {judgeRepeated, []string{plain + "M mirror=S; a S!", "M t.1 t.2; a M!"}},
 		"a republished subject loses a want": {judgeStarved, []string{feeds + "a S!", feeds + "a S! t.1"}},
+		"only headers are republished":       {judgeStarved, []string{feeds + "a S!", strings.Replace(feeds, "{src", "{headers_only:~true,~src", 1) + "a S!"}},
+		"a new source is republished":        {judgeReplayed, []string{plain + "H t.3 " + republish + "; a S", plain + "H t.3 sources=[S] " + republish + "; a S"}},
 		"an archive follows a rename": {judgeDoubled, []string{plain + "A sources=[S]; a S!",
 			"S old; T t.1 t.2 sources=[S]; A sources=[T]; a T!"}},
 	} {
@@ -52,7 +55,7 @@ func TestJudgeFixed(t *testing.T) {
 
 const judgeFixedTraffic = 1
 
-// judgeFixed is a history of policies in short. Semicolons part a stream with its subjects and settings, in which _ is a blank, from a
+// judgeFixed is a history of policies in short. Semicolons part a stream with its subjects and settings, in which ~ is a blank, from a
 // service with its stream and filters. After the stream, ! lets apply create the consumer.
 type judgeFixed struct {
 	policies []string
@@ -71,7 +74,7 @@ func (f *judgeFixed) first() (p flowPolicy) {
 		s := changeStore{Name: words[0], Settings: map[string]string{"retention": "limits"}}
 		for _, word := range words[1:] {
 			if key, value, isSetting := strings.Cut(word, "="); isSetting {
-				s.Settings[key] = strings.ReplaceAll(value, "_", " ")
+				s.Settings[key] = strings.ReplaceAll(value, "~", " ")
 			} else {
 				s.Subjects = append(s.Subjects, word)
 			}

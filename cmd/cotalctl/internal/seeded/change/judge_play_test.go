@@ -36,6 +36,7 @@ type judgeStage struct {
 	policy    flowPolicy
 	watcher   *changeConn         // it has all permissions
 	workers   map[int]*changeConn // by service; nil for one that cannot log in
+	tap       *changeConn         // see [flowPolicy.tap]
 	published int
 	processed []judgeDelivery
 	jobs      []judgeDelivery // a worker has them, and has not acknowledged them
@@ -74,6 +75,7 @@ type judgeOutcome struct {
 	early     int             // how many of got came before the held jobs timed out
 	got       []judgeDelivery
 	fresh     int         // the first number that is published after the run
+	tapped    []int       // the numbers that the tap gets from the run on
 	refused   []int       // the numbers that no stream has accepted
 	withFresh judgeStored // after the services have read those
 	unwanted  judgeStored // in the control, what is left in an interest stream after every consumer has read it
@@ -97,7 +99,7 @@ func (s *judgeStage) begin(first flowPolicy) {
 }
 
 func (s *judgeStage) run(p flowPolicy, flags ...string) changeResult {
-	p.Services = append(slices.Clone(p.Services), judgeWriter)
+	p.Services = append(slices.Clone(p.Services), judgeWriter, p.tap())
 	args := []string{"apply", s.writePolicy(p.yaml()), "-o", "json", "--out", s.out(), "--timeout", rig.Patience.String()}
 	code, stdout, stderr := s.target.command(slices.Concat(args, s.target.where(changePolicy{}), []string{"--yes"}, flags)...)
 	r := changeResult{code: code, stderr: stderr}
@@ -140,6 +142,24 @@ func (s *judgeStage) login(service flowService) *changeConn {
 		s.target.Fatalf("got the credentials %v for %s, want one", files, service.Name)
 	}
 	return s.target.dial(s.target.login(s.target.read(files[0])))
+}
+
+// openTap returns the numbers that the tap has got so far, and connects it with the policy in force.
+func (s *judgeStage) openTap() (numbers []int) {
+	if s.tap != nil {
+		s.tap.alive() // the answer comes after its messages
+		s.tap.nc.Close()
+		for len(s.tap.got) > 0 {
+			m := <-s.tap.got
+			numbers = append(numbers, s.read(m.Subject, m.Data).number)
+		}
+	}
+	s.tap = s.login(s.policy.tap())
+	for _, subject := range s.policy.tapped() {
+		s.tap.subscribe(subject)
+	}
+	s.tap.flush()
+	return slices.DeleteFunc(numbers, func(n int) bool { return n == judgeEmpty })
 }
 
 func (s *judgeStage) startServices(calls map[judgeCall]bool) {
@@ -207,7 +227,13 @@ func (s *judgeStage) pullFrom(c *changeConn, service int, stream, consumer strin
 	return batch
 }
 
+// judgeEmpty is the number of a message without its payload. Such a message counts as missing.
+const judgeEmpty = 0
+
 func (s *judgeStage) read(subject string, data []byte) judgeMessage {
+	if len(data) == 0 {
+		return judgeMessage{judgeEmpty, subject}
+	}
 	return judgeMessage{natstest.Must(strconv.Atoi(strings.TrimSpace(string(data))))(s.target), subject}
 }
 
@@ -232,7 +258,7 @@ func (s *judgeStage) drain() (got []judgeDelivery) {
 			got = append(got, batch...)
 		}
 	}
-	return got
+	return slices.DeleteFunc(got, func(d judgeDelivery) bool { return d.number == judgeEmpty })
 }
 
 func (s *judgeStage) stored() judgeStored {
@@ -244,7 +270,7 @@ func (s *judgeStage) stored() judgeStored {
 				continue
 			}
 			answer := s.watcher.ask(changeRequest{"$JS.API.STREAM.MSG.GET." + stream.name(), fmt.Sprintf(`{"seq":%d}`, seq)})[0]
-			if m := changeDecode[server.JSApiMsgGetResponse](s.target, answer).Message; m != nil {
+			if m := changeDecode[server.JSApiMsgGetResponse](s.target, answer).Message; m != nil && len(m.Data) > 0 {
 				all[stream.name()] = append(all[stream.name()], s.read(m.Subject, m.Data))
 			}
 		}
@@ -277,6 +303,7 @@ func (s *judgeStage) change(step judgeStep, o *judgeOutcome) {
 			defer listener.nc.Close()
 		}
 	}
+	s.openTap()
 	flags := slices.Clone(step.flags)
 	o.plan = s.run(step.next, flags...)
 	if o.plan.asksToDeleteConsumers() {
@@ -312,14 +339,24 @@ func (s *judgeStage) finish(step judgeStep, old flowPolicy, o *judgeOutcome) {
 		s.timeOutJobs()
 		return
 	}
+	o.tapped = s.openTap()
 	o.kept = s.stored()
 	o.got = s.drain()
 	o.early = len(o.got)
 	s.timeOutJobs()
 	o.got = append(o.got, s.drain()...)
 	o.fresh = s.published + 1
+	var captured []string
+	for _, stream := range s.state() {
+		captured = append(captured, stream.Config.Subjects...)
+	}
 	for _, subject := range slices.Compact(slices.Sorted(slices.Values(append(old.written(), step.next.written()...)))) {
-		stored := s.publish(subject)
+		stored := false
+		if changeOverlap(captured, []string{subject}) {
+			stored = s.publish(subject)
+		} else { // nobody would answer, and because of the tap no server says so
+			s.published++
+		}
 		s.note("published: %d on %s, stored: %v", s.published, subject, stored)
 		o.calls[judgeCall{judgeWriter.ID, "store " + subject}] = stored
 		if !stored {
@@ -329,6 +366,7 @@ func (s *judgeStage) finish(step judgeStep, old flowPolicy, o *judgeOutcome) {
 	}
 	s.settle(true)
 	o.withFresh = s.stored()
+	o.tapped = append(o.tapped, s.openTap()...)
 	for _, service := range s.policy.Services {
 		s.call(service, o.calls)
 	}

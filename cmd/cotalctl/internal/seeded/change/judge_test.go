@@ -140,7 +140,8 @@ func (c *judgeCourt) play(s *judgeStage, name string, script judgeScript) {
 		if !step.brief {
 			c.judge(s, name, step, judgeTrial{c.control(s, first, played, step), o}, advised)
 		}
-		if step.restart && strings.Contains(old.yaml(), "memory") || o.hasFailedCall() { // the rest would only show that again
+		losesMessages := step.restart && strings.Contains(old.yaml(), "memory") || strings.Contains(s.policy.yaml(), "headers_only")
+		if losesMessages || o.hasFailedCall() { // the rest would only show that again
 			return
 		}
 		played = append(played, step)

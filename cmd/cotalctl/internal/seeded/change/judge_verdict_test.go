@@ -38,15 +38,16 @@ var (
 	judgeHandedOver = newJudgeKind("handed over", "", `leaves (up to )?\d+ waiting`, judgeStranded.words.String())
 	judgeRepeated   = newJudgeKind("repeated", `FIGURE processed messages? again`, `gets processed messages again`, `processed or not`)
 	// The line that had the message was gone before the change.
-	judgeHistory = newJudgeKind("repeated from an earlier line", "", `begins with|goes on with|of its new subjects`, judgeRepeated.words.String())
-	judgeTaken   = newJudgeKind("repeated while a worker has it", `FIGURE unacknowledged messages? again`)
-	judgeDoubled = newJudgeKind("doubled", `FIGURE messages? a second time`)
-	judgeTwice   = newJudgeKind("twice from now on", "", `twice`)
-	judgeStarved = newJudgeKind("starved", `with the changed route`, `no longer reach|no longer gets|no profile writes|can skip|keeps no message|refuses messages`)
-	judgePassed  = newJudgeKind("passed over", `passes over FIGURE stored .* may delete`, `passes over`)
-	judgeStopped = newJudgeKind("a call stops", `cannot log in again|loses subscriptions`, `.`)
+	judgeHistory  = newJudgeKind("repeated from an earlier line", "", `begins with|goes on with|of its new subjects`, judgeRepeated.words.String())
+	judgeTaken    = newJudgeKind("repeated while a worker has it", `FIGURE unacknowledged messages? again`)
+	judgeDoubled  = newJudgeKind("doubled", `FIGURE messages? a second time`)
+	judgeReplayed = newJudgeKind("sent to a subscriber again", `FIGURE stored messages? again`)
+	judgeTwice    = newJudgeKind("twice from now on", "", `twice`)
+	judgeStarved  = newJudgeKind("starved", `with the changed route`, `no longer reach|no longer gets|no profile writes|can skip|keeps no message|refuses messages`)
+	judgePassed   = newJudgeKind("passed over", `passes over FIGURE stored .* may delete`, `passes over`)
+	judgeStopped  = newJudgeKind("a call stops", `cannot log in again|loses subscriptions`, `.`)
 
-	judgeKinds = []*judgeKind{judgeDeleted, judgeStranded, judgeRepeated, judgeTaken, judgeDoubled, judgeStarved, judgePassed, judgeStopped}
+	judgeKinds = []*judgeKind{judgeDeleted, judgeStranded, judgeRepeated, judgeTaken, judgeDoubled, judgeReplayed, judgeStarved, judgePassed, judgeStopped}
 )
 
 // judgeHarm has happened to one message or call.
@@ -83,7 +84,8 @@ type judgeTrial struct{ control, changed *judgeOutcome }
 
 func (t judgeTrial) harms() []judgeHarm {
 	deleted := t.deleted()
-	return slices.Concat(deleted, t.undelivered(deleted), t.repeated(), t.doubled(), t.unfed(), t.uncopied(), t.passedOver(), t.stopped())
+	return slices.Concat(deleted, t.undelivered(deleted), t.repeated(), t.doubled(), t.unfed(), t.uncopied(), t.passedOver(), t.stopped(),
+		t.tapped())
 }
 
 func judgeCount[T any](items []T, fits func(T) bool) int { return len(slice.Filter(items, fits)) }
@@ -140,7 +142,7 @@ func (t judgeTrial) undelivered(deleted []judgeHarm) (found []judgeHarm) {
 	for _, d := range t.control.got {
 		harm := judgeHarm{kind: judgeStranded, what: d.in(d.consumer), names: []string{d.consumer}}
 		isHeir := func(other judgeDelivery) bool {
-			return other.number == d.number && t.control.times(other.service, d.number) == 0
+			return other.number == d.number && t.changed.times(other.service, d.number) > t.control.times(other.service, d.number)
 		}
 		switch {
 		case t.changed.times(d.service, d.number) > 0, t.changed.lockedOut(d), slices.Contains(t.changed.refused, d.number):
@@ -227,6 +229,24 @@ func (t judgeTrial) doubled() (found []judgeHarm) {
 					found = append(found, harm)
 				}
 			}
+		}
+	}
+	return found
+}
+
+// tapped is about a subscriber that gets a message more often than without the change. It has had each message when that was published.
+func (t judgeTrial) tapped() (found []judgeHarm) {
+	for _, number := range sorted.Set(t.changed.tapped) {
+		same := func(n int) bool { return n == number }
+		harm := judgeHarm{kind: judgeReplayed, what: judgeMessage{number: number}.in(judgeTap), names: []string{judgeTap}, needsConsent: true}
+		usual := judgeCount(t.control.tapped, same)
+		if number >= t.changed.fresh {
+			harm.kind = judgeTwice
+			harm.needsConsent = false
+			usual = max(usual, 1)
+		}
+		if judgeCount(t.changed.tapped, same) > usual {
+			found = append(found, harm)
 		}
 	}
 	return found
