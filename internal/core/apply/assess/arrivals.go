@@ -21,6 +21,7 @@ func (b *backlog) ofArrivals() []apply.Item {
 	for _, k := range b.links {
 		b.leftOut(&found, k)
 	}
+	b.unqueued(&found)
 	items := slice.Map(found, func(f finding) apply.Item { return f.item(apply.StoreName(b.Label)) })
 	for _, k := range slice.Filter(b.links, func(k link) bool { return k.is && !k.was && k.kind != republish }) {
 		items = append(items, k.from.takenJobs(k)...)
@@ -28,18 +29,65 @@ func (b *backlog) ofArrivals() []apply.Item {
 	return items
 }
 
-// leftOut is about the messages of its origin that a source does not bring.
+// leftOut is about the messages of its origin that a link does not bring.
 func (b *backlog) leftOut(found *findings, k link) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
 	if k.startsLate() && k.from.Messages > 0 && k.from.Oldest.Before(b.Newest) {
 		say("copies from " + k.from.Label + " only what is newer than its own last message, because it has removed messages itself")
 	}
-	const size = "max_msg_size"
-	isNews := !k.was || b.Alters(size) || k.from.Alters(size)
-	if k.is && k.kind == source && isNews && lowers(resources.Change{Old: k.from.Next()[size], New: b.Next()[size]}) {
-		say("stops copying from " + k.from.Label + " at the first message that is above its " + size)
+	isNews := !k.was || b.Alters(messageSize) || k.from.Alters(messageSize)
+	if k.is && k.kind == source && isNews && k.lowers(messageSize) {
+		say("stops copying from " + k.from.Label + " at the first message that is above its " + messageSize)
+	}
+	if k.kind == republish && k.is && !k.was {
+		say("drops each message that " + k.from.Label + " republishes and that it cannot store at once, or that has a header such as Nats-Expected-Stream")
 	}
 }
+
+const messageSize = "max_msg_size"
+
+// lowers reports whether a limit is lower in the copy than in its origin.
+func (k link) lowers(limit string) bool {
+	return lowers(resources.Change{Old: k.from.Next()[limit], New: k.to.Next()[limit]})
+}
+
+// wanted returns what the consumers of the stream select before the run, and after it. One that a client has yet to create does not count.
+func (b *backlog) wanted() (was, is []subject.Pattern) {
+	for _, d := range b.deliveries {
+		if d.consumer != nil {
+			was = append(was, d.consumer.Config.Filters()...)
+		}
+		switch {
+		case d.step != nil:
+			is = append(is, d.step.Declared.Filters()...)
+		case d.consumer == nil || d.consumer.Deleted:
+		case b.clientDecides(d):
+			is = append(is, subject.Common(d.consumer.Config.Filters(), Reach(d.is)...)...)
+		default:
+			is = append(is, d.consumer.Config.Filters()...)
+		}
+	}
+	return was, is
+}
+
+// unqueued is about the new jobs of a work queue that another stream copies. The queue keeps only those for which a consumer exists.
+func (b *backlog) unqueued(found *findings) {
+	if b.retention() != workQueue || b.copier == nil || b.Deleted {
+		return
+	}
+	kept, keeps := b.wanted()
+	if !b.wasCopied {
+		kept = everything
+	}
+	if len(b.links) == 0 && b.transforms() == nil {
+		kept = subject.Common(kept, b.Next().Patterns("subjects")...)
+	}
+	if resources.Uncovered(kept, keeps) != "" {
+		found.say(delivery{step: ofStore}, apply.Note, b.copier.Label+acknowledges+"keeps no message for which it has no consumer")
+	}
+}
+
+const acknowledges = " acknowledges what it copies, so the queue "
 
 // brought counts the messages on some subjects of its origin that a route brings in this run.
 func (r route) brought(subjects []subject.Pattern) Amount {
@@ -135,34 +183,19 @@ func (b *backlog) takenJobs(k link) []apply.Item {
 	if b.retention() != workQueue {
 		return nil
 	}
-	var wanted []subject.Pattern
-	var waits bool
-	for _, d := range b.deliveries {
-		switch {
-		case d.step != nil:
-			wanted = append(wanted, d.step.Declared.Filters()...)
-		case d.consumer != nil:
-			wanted = append(wanted, d.consumer.Config.Filters()...)
-		default:
-			waits = waits || len(d.is) > 0
-		}
-	}
+	_, wanted := b.wanted()
 	var found findings
 	copier := k.to
 	cause := delivery{beside: copier.Label, step: ofStore}
-	acknowledges := copier.Label + " acknowledges what it copies, so the queue "
-	switch {
-	case b.CopiesCompete():
+	if b.CopiesCompete() {
 		wanted = nil
 		found.say(cause, harmIf(b.Actual != nil), "before nats-server 2.14, "+copier.Label+
 			" takes its jobs, so that they no longer reach its workers, and no request to create a consumer succeeds")
-	case waits && b.change.Old != nil:
-		found.say(cause, apply.Note, acknowledges+"keeps no message for a consumer that its client has not created yet")
 	}
 	if k.begins() {
 		lost := b.stored(everything, wanted)
 		lost.Bound = lost.Bound || k.startsLate() || k.hasCopied || b.CopiesCompete()
-		found.count(cause, apply.Deletes, lost, "message", acknowledges+"deletes %s that no consumer holds")
+		found.count(cause, apply.Deletes, lost, "message", copier.Label+acknowledges+"deletes %s that no consumer holds")
 	}
 	return slice.Map(found, func(f finding) apply.Item {
 		item := f.item(apply.StoreName(b.Label))

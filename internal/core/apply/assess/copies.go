@@ -78,7 +78,10 @@ func (b *backlog) addLinks(config resources.Config, captures *subject.Table[*bac
 			k.to.links = append(k.to.links, k)
 		}
 		mark(&k.to.links[at])
-		k.from.isCopied = k.from.isCopied || k.kind != republish && k.to.links[at].is
+		if k.kind != republish && k.to.links[at].is {
+			k.from.copier = k.to
+		}
+		k.from.wasCopied = k.from.wasCopied || k.kind != republish && k.to.links[at].was
 	}
 	copies := func(kind linkKind, s *server.StreamSource) {
 		if s != nil && s.External == nil {
@@ -286,7 +289,7 @@ func (b *backlog) holdsAllFor(f fork, other *backlog, after uint64) bool {
 	if f.keepsSequences() {
 		first = max(first, other.First, after+1)
 	}
-	keeps := b.retention() == limits || b.retention() == workQueue && !b.isCopied
+	keeps := b.retention() == limits || b.retention() == workQueue && b.copier == nil
 	deletes := slices.ContainsFunc(b.ofSettings(false), func(i apply.Item) bool { return i.Messages != nil })
 	return keeps && b.First <= first && b.Gaps == 0 && !b.Deleted && !deletes
 }
@@ -294,9 +297,9 @@ func (b *backlog) holdsAllFor(f fork, other *backlog, after uint64) bool {
 // hasRoomFor reports whether the limits of the stream let it keep what a link brings.
 func (b *backlog) hasRoomFor(k link) bool {
 	tooLow := func(limit string) bool {
-		change := resources.Change{Old: k.from.Next()[limit], New: b.Next()[limit]}
-		isShared := limit != "max_age" && len(b.links) > 1 && resources.Number(change.New) > 0
-		return lowers(change) || isShared
+		isShared := limit != "max_age" && len(b.links) > 1 && resources.Number(b.Next()[limit]) > 0
+		return k.lowers(limit) || isShared
 	}
-	return !k.begins() || !slices.ContainsFunc([]string{"max_msgs", "max_msgs_per_subject", "max_bytes", "max_age"}, tooLow)
+	overflows := k.begins() && slices.ContainsFunc([]string{"max_msgs", "max_msgs_per_subject", "max_bytes", "max_age"}, tooLow)
+	return !overflows && !k.lowers(messageSize)
 }

@@ -160,12 +160,13 @@ func (x *comparison) gained(e end) {
 		return
 	}
 	newStream := e.Stream != "" && x.before.Streams[e.Place] == nil
-	for _, f := range x.after.only(origins, x.before.Origins(e.Place, e.subject)) {
+	own := x.before.own[owner{e.Place, e.profile, subject.Sub}]
+	for _, f := range x.after.only(origins, x.before.Origins(e.Place, slice.AppendNew(slices.Clip(own), e.subject)...)) {
 		if !newStream || f.takes(travel.Import, travel.Service) {
 			x.reaches(e, f, true, "can now reach")
 		}
 	}
-	for _, f := range x.after.only(origins, x.before.Origins(e.Place, x.before.own[owner{e.Place, e.profile, subject.Sub}]...)) {
+	for _, f := range x.after.only(origins, x.before.Origins(e.Place, own...)) {
 		if f.takes(travel.Republish, travel.Transform, travel.Source) {
 			x.reaches(e, f, true, "can now reach")
 		}
@@ -181,6 +182,7 @@ func (x *comparison) stopped(e end) {
 	}
 	now := x.after.Origins(e.Place, kept...)
 	if e.Stream != "" && x.before.only(origins, now) != nil {
+		now = x.after.Origins(e.Place, x.after.own[owner{e.Place, e.profile, subject.Sub}]...)
 		for _, other := range x.after.reading[e.profile] {
 			now = append(now, x.after.Origins(other.Place, other.subject)...)
 		}

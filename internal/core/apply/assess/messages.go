@@ -40,9 +40,10 @@ type backlog struct {
 	contents
 	*ledger
 	before, after lineIndex
-	links         []link  // those that lead into it
-	isCopied      bool    // a source or mirror reads it after the run
-	routes        []route // see [backlog.origins]
+	links         []link   // those that lead into it
+	wasCopied     bool     // a source or mirror reads it before the run
+	copier        *backlog // one that does so after the run, or nil
+	routes        []route  // see [backlog.origins]
 	deliveries    []delivery
 	made          map[string]*Consumer            // each consumer by its name, and one of each line by the line's name
 	holders       map[string]map[string]*Consumer // see ofHolder

@@ -199,13 +199,17 @@ func (b *backlog) toAvoid(d delivery, heir gain) string {
 	return b.advise(heir.Line, repeats, remedies...)
 }
 
-// readTwice names the profiles that get a message from two streams, and did not before.
+// readTwice names the profiles that get two copies of a message, and did not before.
 func (l *ledger) readTwice() (items []apply.Item) {
 	for _, profile := range sorted.Keys(l.heirs.byProfile) {
 		earlier := map[*gain]bool{}
 		for _, g := range l.heirs.byProfile[profile] {
 			met := slice.Filter(g.on.linesNear(profile, g.Reach()), func(other *gain) bool { return earlier[other] })
 			earlier[g] = true
+			if origin := g.doubledOrigin(); origin != nil {
+				items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindProfile, Name: profile, Effect: apply.Note,
+					Text: "can get a message twice, because " + g.on.Label + " has two routes from " + origin.Label})
+			}
 			if at := slices.IndexFunc(met, g.newlyOverlaps); at >= 0 {
 				items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindProfile, Name: profile, Effect: apply.Note,
 					Text: "can get a message twice, from " + met[at].on.Label + " and from " + g.on.Label})
@@ -221,4 +225,18 @@ func (g gain) newlyOverlaps(other *gain) bool {
 		isNew := g.how != stays || other.how != stays || f.isNew()
 		return isNew && f.one.carries() && f.other.carries() && f.shared(g.Reach(), other.Reach()) != nil
 	})
+}
+
+// doubledOrigin returns a stream whose messages a line begins to select, and that reach the line's stream by two routes. It may be nil.
+func (g gain) doubledOrigin() *backlog {
+	if g.how == stays {
+		return nil
+	}
+	for _, f := range forks(g.on, g.on) {
+		areTwo := !slices.EqualFunc(f.one.links, f.other.links, link.equals) && f.one.carries() && f.other.carries()
+		if areTwo && f.shared(g.Reach(), g.Reach()) != nil {
+			return f.one.origin
+		}
+	}
+	return nil
 }

@@ -89,7 +89,7 @@ func (l *ledger) republishedAgain() (items []apply.Item) {
 	for _, profile := range sorted.Keys(after) {
 		var found findings
 		replays(&found, overlaps(before[profile], after[profile]))
-		known := slice.Filter(overlaps(before[profile], before[profile]), func(m overlap) bool { return m.one.was() && m.other.was() })
+		known := slice.Filter(overlaps(before[profile], before[profile]), overlap.wasComplete)
 		for _, m := range overlaps(after[profile], after[profile]) {
 			if m.one.is() && m.other.is() && !slices.ContainsFunc(known, m.repeats) {
 				found.say(delivery{step: ofStore}, apply.Note,
@@ -100,6 +100,22 @@ func (l *ledger) republishedAgain() (items []apply.Item) {
 		items = append(items, slice.Map(found, func(f finding) apply.Item { return f.item(apply.KindProfile, profile) })...)
 	}
 	return items
+}
+
+// wasComplete reports whether both routes have carried all that they carry after the run.
+func (m overlap) wasComplete() bool {
+	grows := func(k link) bool { return k.kind == republish && k.from.wantsMore() }
+	hasGrown := m.first.wantsMore() || m.second.wantsMore() || slices.ContainsFunc(slices.Concat(m.one.links, m.other.links), grows)
+	return m.one.was() && m.other.was() && !hasGrown
+}
+
+// wantsMore reports whether a stream that had interest retention begins to store, and so to republish, further subjects.
+func (b *backlog) wantsMore() bool {
+	if b.Actual["retention"] != interest || b.wasCopied {
+		return false
+	}
+	was, is := b.wanted()
+	return b.retention() != interest || b.copier != nil || resources.Uncovered(append(is, Reach(b.after.all)...), was) != ""
 }
 
 // repeats reports whether an overlap has the routes of another one, and no more subjects.

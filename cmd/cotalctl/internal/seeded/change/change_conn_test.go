@@ -24,6 +24,7 @@ type changeConn struct {
 	account string
 	prefix  string         // the inbox prefix in use; "" if the server admits none
 	inbox   string         // the subject below which replies arrive
+	header  nats.Header    // of the requests
 	serial  int            // counts the requests
 	replies chan *nats.Msg // answers to requests and pulls
 	refused chan string    // the API subjects that the server refused
@@ -113,7 +114,7 @@ func (c *changeConn) publishUnstored(m *nats.Msg) {
 func (c *changeConn) send(r changeRequest) (reply string) {
 	c.serial++
 	reply = c.inbox + "." + strconv.Itoa(c.serial)
-	natstest.OK(c.t, c.nc.PublishRequest(r.subject, reply, []byte(r.body)))
+	natstest.OK(c.t, c.nc.PublishMsg(&nats.Msg{Subject: r.subject, Reply: reply, Header: c.header, Data: []byte(r.body)}))
 	return reply
 }
 

@@ -45,6 +45,7 @@ var judgeCopies = []flowEditKind{
 	{"let a mirror take over", 100, (*flowEdit).promoteMirror},
 	{"change republish", 50, (*flowEdit).republish},
 	{"republish a new source", 15, func(e *flowEdit) { e.addSource(); e.republish() }},
+	{judgeRepublishes, 100, (*flowEdit).republishInstead},
 	{"change subject_transform", 30, (*flowEdit).transform},
 }
 
@@ -220,16 +221,39 @@ func (e *flowEdit) republish() {
 	}
 	prefix := e.dice.name("r")
 	feed := e.newCopy()
-	for _, subject := range e.holds(*e.stream) {
-		if number, published := strings.CutPrefix(subject, "t."); published {
-			feed.Subjects = append(feed.Subjects, prefix+"."+number)
-		}
-	}
+	feed.Subjects = e.republished(*e.stream, prefix)
 	if len(feed.Subjects) == 0 {
 		return
 	}
-	e.stream.Settings["republish"] = fmt.Sprintf(`{src: t.*, dest: "%s.{{wildcard(1)}}"}`, prefix)
+	e.stream.Settings["republish"] = fmt.Sprintf(judgeRoute, prefix)
 	e.addStream(feed, 70)
+}
+
+// judgeRepublishes is the edit after which the writer says which stream it expects, as libraries can.
+const judgeRepublishes = "republish in the place of a source"
+
+// republishInstead lets the only source of the stream republish into it.
+func (e *flowEdit) republishInstead() {
+	at := slices.IndexFunc(e.Streams, func(s changeStore) bool { return e.stream.Settings["sources"] == "["+s.Name+"]" })
+	if at < 0 || e.Streams[at].Settings["republish"] != "" {
+		return
+	}
+	prefix := e.dice.name("r")
+	e.Streams[at].Settings["republish"] = fmt.Sprintf(judgeRoute, prefix)
+	e.stream.setSources()
+	e.stream.Subjects = append(e.stream.Subjects, e.republished(e.Streams[at], prefix)...)
+}
+
+const judgeRoute = `{src: t.*, dest: "%s.{{wildcard(1)}}"}`
+
+// republished returns the subjects that judgeRoute makes of those in a stream.
+func (e *flowEdit) republished(s changeStore, prefix string) (subjects []string) {
+	for _, subject := range e.holds(s) {
+		if number, published := strings.CutPrefix(subject, "t."); published {
+			subjects = append(subjects, prefix+"."+number)
+		}
+	}
+	return subjects
 }
 
 func (e *flowEdit) transform() {

@@ -29,6 +29,7 @@ func TestJudgeFixed(t *testing.T) {
 		"interest beside shared subjects":    {judgeDeleted, []string{plain + "a S! t.1; b S t.1", interest + "a S! t.1; b S t.1"}},
 		"a job moves to another worker":      {judgeHandedOver, []string{queue + "a S! t.1; b S! t.2", queue + "a S! t.1 t.2"}},
 		"an archive of a work queue":         {judgeDeleted, []string{queue + "a S t.1", queue + "A sources=[S]; a S t.1"}},
+		"a copied queue loses a subject":     {judgeStarved, []string{queue + "M mirror=S; a S!", queue + "M mirror=S; a S! t.1"}},
 		"a source leads back":                {judgeDoubled, []string{plain + "T t.3 sources=[S]; a S", plain + "T t.3; a S", "S t.1 t.2 sources=[T]; T t.3; a S"}},
 		"a mirror takes over":                {judgeRepeated, []string{plain + "M mirror=S; a S!", "M t.1 t.2; a M!"}},
 		"a republished subject loses a want": {judgeStarved, []string{feeds + "a S!", feeds + "a S! t.1"}},

@@ -176,9 +176,11 @@ func (s *judgeStage) startServices(calls map[judgeCall]bool) {
 }
 
 // publish sends the next number, and waits for its copies, so that they have the same order on every target.
-func (s *judgeStage) publish(subject string) (stored bool) {
+func (s *judgeStage) publish(subject string, header nats.Header) (stored bool) {
 	s.published++
+	s.workers[judgeWriter.ID].header = header
 	answer := s.workers[judgeWriter.ID].ask(changeRequest{subject, fmt.Sprintf("%-300d", s.published)})[0]
+	s.workers[judgeWriter.ID].header = nil
 	s.settle(false)
 	return len(answer.Data) > 0 && changeDecode[server.JSPubAckResponse](s.target, answer).Error == nil
 }
@@ -194,7 +196,7 @@ func (s *judgeStage) traffic(seed uint64) {
 	text := "published:"
 	for range min(len(subjects), 1) * changePick(d, 0, 6, 10, 14, 18) {
 		subject := changePick(d, subjects...)
-		s.publish(subject)
+		s.publish(subject, nil)
 		text += fmt.Sprintf(" %d on %s,", s.published, subject)
 	}
 	s.note("%s", text)
@@ -346,16 +348,17 @@ func (s *judgeStage) finish(step judgeStep, old flowPolicy, o *judgeOutcome) {
 	s.timeOutJobs()
 	o.got = append(o.got, s.drain()...)
 	o.fresh = s.published + 1
-	var captured []string
-	for _, stream := range s.state() {
-		captured = append(captured, stream.Config.Subjects...)
-	}
+	streams := s.state()
 	for _, subject := range slices.Compact(slices.Sorted(slices.Values(append(old.written(), step.next.written()...)))) {
 		stored := false
-		if changeOverlap(captured, []string{subject}) {
-			stored = s.publish(subject)
-		} else { // nobody would answer, and because of the tap no server says so
+		at := slices.IndexFunc(streams, func(s changeStream) bool { return changeOverlap(s.Config.Subjects, []string{subject}) })
+		switch {
+		case at < 0: // nobody would answer, and because of the tap no server says so
 			s.published++
+		case step.kind == judgeRepublishes:
+			stored = s.publish(subject, nats.Header{nats.ExpectedStreamHdr: {streams[at].name()}})
+		default:
+			stored = s.publish(subject, nil)
 		}
 		s.note("published: %d on %s, stored: %v", s.published, subject, stored)
 		o.calls[judgeCall{judgeWriter.ID, "store " + subject}] = stored

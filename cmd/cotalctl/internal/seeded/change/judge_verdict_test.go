@@ -43,7 +43,7 @@ var (
 	judgeDoubled  = newJudgeKind("doubled", `FIGURE messages? a second time`)
 	judgeReplayed = newJudgeKind("sent to a subscriber again", `FIGURE stored messages? again`)
 	judgeTwice    = newJudgeKind("twice from now on", "", `twice`)
-	judgeStarved  = newJudgeKind("starved", `with the changed route`, `no longer reach|no longer gets|no profile writes|can skip|keeps no message|refuses messages`)
+	judgeStarved  = newJudgeKind("starved", `with the changed route`, `no longer reach|no longer gets|no profile writes|can skip|keeps no message|drops each|refuses messages`)
 	judgePassed   = newJudgeKind("passed over", `passes over FIGURE stored .* may delete`, `passes over`)
 	judgeStopped  = newJudgeKind("a call stops", `cannot log in again|loses subscriptions`, `.`)
 
@@ -85,7 +85,7 @@ type judgeTrial struct{ control, changed *judgeOutcome }
 func (t judgeTrial) harms() []judgeHarm {
 	deleted := t.deleted()
 	return slices.Concat(deleted, t.undelivered(deleted), t.repeated(), t.doubled(), t.unfed(), t.uncopied(), t.passedOver(), t.stopped(),
-		t.tapped())
+		t.tapped(), t.unqueued())
 }
 
 func judgeCount[T any](items []T, fits func(T) bool) int { return len(slice.Filter(items, fits)) }
@@ -245,7 +245,7 @@ func (t judgeTrial) tapped() (found []judgeHarm) {
 			harm.needsConsent = false
 			usual = max(usual, 1)
 		}
-		if judgeCount(t.changed.tapped, same) > usual {
+		if judgeCount(t.changed.tapped, same) > usual && !slices.Contains(t.control.refused, number) {
 			found = append(found, harm)
 		}
 	}
@@ -266,6 +266,29 @@ func (t judgeTrial) unfed() (found []judgeHarm) {
 			missed := m.number >= t.control.fresh && t.changed.withFresh.times(was.Name, m.number) == 0
 			if missed && is.yaml() == was.yaml() && t.changed.keepsAll(was.Name) && !slices.Contains(t.changed.refused, m.number) {
 				found = append(found, judgeHarm{kind: judgeStarved, what: m.in(was.Name), names: []string{was.Name}})
+			}
+		}
+	}
+	return found
+}
+
+// queued reports whether a work queue has kept a new message for a worker.
+func (o *judgeOutcome) queued(stream string, number int) bool {
+	isJob := func(d judgeDelivery) bool { return d.number == number && d.stream() == stream }
+	return o.withFresh.times(stream, number) > 0 || slices.ContainsFunc(o.got, isJob)
+}
+
+// unqueued is about the new jobs that a work queue loses to a copy although its own settings stay.
+func (t judgeTrial) unqueued() (found []judgeHarm) {
+	for _, was := range t.control.policy.Streams {
+		if is, _ := t.changed.policy.stream(was.Name); was.Settings["retention"] != "workqueue" || is.yaml() != was.yaml() {
+			continue
+		}
+		for _, number := range sorted.Set(t.changed.tapped) {
+			isNew := number >= t.changed.fresh && !slices.Contains(t.changed.refused, number)
+			if isNew && t.control.queued(was.Name, number) && !t.changed.queued(was.Name, number) {
+				harm := judgeHarm{kind: judgeStarved, what: judgeMessage{number: number}.in(was.Name), names: []string{was.Name, was.Name + "/"}}
+				found = append(found, harm)
 			}
 		}
 	}
