@@ -87,8 +87,8 @@ func (j *judging) closest(declared []resources.Consumer, actual resources.Config
 	return best, changes
 }
 
-// differs compares a consumer with its declaration. A client that creates an ephemeral consumer may choose a later start and a shorter
-// inactivity timeout.
+// differs compares a consumer with its declaration. A client that creates an ephemeral consumer may choose a later start, a narrower
+// filter and a shorter inactivity timeout.
 func (j *judging) differs(d *resources.Consumer, actual resources.Config) []resources.Change {
 	return slices.DeleteFunc(d.Diff(actual), func(c resources.Change) bool {
 		if j.expect.Shape.LeftToClient(d, c.Field) {
@@ -97,6 +97,8 @@ func (j *judging) differs(d *resources.Consumer, actual resources.Config) []reso
 		switch c.Field {
 		case "deliver_policy", "opt_start_seq", "opt_start_time":
 			return d.Ephemeral
+		case "filter_subject":
+			return d.Ephemeral && d.Config[c.Field] != nil && resources.Uncovered(actual.Filters(), d.Config.Filters()) == ""
 		case "inactive_threshold":
 			return d.Ephemeral && resources.Number(c.Old) > 0 && resources.Number(c.Old) < resources.Number(c.New)
 		}

@@ -206,6 +206,21 @@ func TestConnectedHolders(t *testing.T) {
 	}
 }
 
+// TestScanUnderWay has the consumer of a scan, which the doctor meets only by chance.
+func TestScanUnderWay(t *testing.T) {
+	t.Parallel()
+	const stream, name = "KV_cotal_records_main", "cotal-records-scan"
+	for filter, want := range map[string]int{"$KV.cotal_records_main.oblig.*.x": 0, "$KV.cotal_records_main.>": 1} {
+		s := newSite(t, "split", 1)
+		h := &hand{site: s, nc: map[string]*spacetest.Holder{}}
+		h.consumer("records", name, `{"name":"`+name+`","filter_subject":"`+filter+
+			`","ack_policy":"none","mem_storage":true,"inactive_threshold":60000000000}`)
+		if got := spaceRows(s.judge(s.opts)); len(got) != want {
+			t.Errorf("%s with the filter %s: got %q, want %d findings", stream, filter, got, want)
+		}
+	}
+}
+
 func noServers(in []string) []string {
 	out := []string{}
 	for _, row := range in {
