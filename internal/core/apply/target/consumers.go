@@ -125,7 +125,10 @@ func (s *Stores) readConsumers(ctx context.Context, planned map[[2]string]*jspla
 	s.consumers, s.blind = nil, nil
 	s.listed = map[travel.Place]bool{}
 	for _, a := range s.steps.Actions {
-		if a.Store == nil || a.Store.Actual == nil || !s.mayHaveConsumers(a.Account, a.Name) {
+		if a.Store == nil || a.Store.Actual == nil {
+			continue
+		}
+		if isLeft := a.Store.Ownership == jsplan.Dropped && a.Store.Consumers > 0; !isLeft && !s.mayHaveConsumers(a.Account, a.Name) {
 			continue
 		}
 		asked := s.req.Now()
