@@ -38,7 +38,13 @@ func createStreams(t *testing.T, js nats.JetStreamContext, replicas int) {
 		must.Get(js.Publish("data.x", []byte("kept")))
 	}
 	must.Get(js.AddConsumer("S", &nats.ConsumerConfig{Durable: "idle", DeliverSubject: "push.idle", AckPolicy: nats.AckNonePolicy}))
-	must.Get(must.Get(js.PullSubscribe("data.x", "pull", nats.AckWait(time.Hour))).Fetch(1, nats.MaxWait(time.Minute)))
+	puller := must.Get(js.PullSubscribe("data.x", "pull", nats.AckWait(time.Hour)))
+	natstest.Await(t, func() string { // the other servers learn a moment later that the consumer listens
+		if _, err := puller.Fetch(1, nats.MaxWait(time.Minute)); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
 	natstest.Await(t, func() string {
 		if pull := must.Get(js.ConsumerInfo("S", "pull")); pull.NumAckPending != 1 || pull.NumPending != 2 ||
 			must.Get(js.ConsumerInfo("S", "idle")).NumPending != 3 {
