@@ -55,11 +55,15 @@ type contents struct {
 	*Store
 	*inquiry
 	subjects func() *subject.Table[held] // nil if they are not known
+
+	// wasCopied means that a source or mirror reads it before the run. A work queue then keeps a processed job until the copy has
+	// acknowledged it too, which under steady traffic takes long.
+	wasCopied bool
 }
 
 func newContents(s *Store, asked *inquiry) contents {
 	subjects := func() *subject.Table[held] { return tableOf(asked.ask(Question{Place: s.Place, About: Counts}).Counts) }
-	return contents{s, asked, sync.OnceValue(subjects)}
+	return contents{Store: s, inquiry: asked, subjects: sync.OnceValue(subjects)}
 }
 
 // held is the number of stored messages of one subject.
@@ -159,7 +163,7 @@ func (s contents) unread(c *jsplan.ConsumerInfo, others []subject.Pattern) Amoun
 func (s contents) processed(c *jsplan.ConsumerInfo, p portion) Amount {
 	own := s.stored(c.Config.Filters(), nil).N
 	done := own - min(own, c.Pending+c.Unacked)
-	if done == 0 || s.retention() == workQueue {
+	if done == 0 || s.retention() == workQueue && !s.wasCopied {
 		return Amount{}
 	}
 	return Amount{N: min(done, s.count(p).N), Bound: true}

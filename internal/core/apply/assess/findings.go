@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	waitingMessage = "waiting message"
-	storedMessage  = "stored message"
-	unackedMessage = "unacknowledged message"
+	waitingMessage   = "waiting message"
+	storedMessage    = "stored message"
+	processedMessage = "processed message"
+	unackedMessage   = "unacknowledged message"
 )
 
 // mostNames is how many names a plan lists in one line, and how many consumers of one line it lists singly.

@@ -272,7 +272,11 @@ func (b *backlog) widened(d delivery) {
 	}
 	b.found.count(d, apply.Note, older, storedMessage, "goes back for %s of its new subjects; one that is unacknowledged at that moment comes again")
 	b.found.count(d, b.inFlight(), again, unackedMessage, "going back delivers %s again")
+	done := b.processed(c.ConsumerInfo, portion{subjects: was, through: c.Delivered.Seq})
+	b.found.count(d, b.inFlight(), done, processedMessage, "going back delivers %s again"+untilCopied)
 }
+
+const untilCopied = "; the queue keeps them until its copy acknowledges, so pause the publishers for some seconds first"
 
 // passedOver is about a consumer that keeps its position when its filters grow.
 func (b *backlog) passedOver(d delivery, filters, earlier []subject.Pattern) {

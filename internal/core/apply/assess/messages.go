@@ -41,8 +41,7 @@ type backlog struct {
 	*ledger
 	before, after lineIndex
 	links         []link   // those that lead into it
-	wasCopied     bool     // a source or mirror reads it before the run
-	copier        *backlog // one that does so after the run, or nil
+	copier        *backlog // a stream whose source or mirror reads it after the run, or nil
 	routes        []route  // see [backlog.origins]
 	deliveries    []delivery
 	made          map[string]*Consumer            // each consumer by its name, and one of each line by the line's name

@@ -39,7 +39,11 @@ func (b *backlog) repeated(d delivery) {
 	case len(d.is) > 0 && d.isReadBy(first.Profile):
 		text = first.label(b) + " of the same profile gets %s again"
 	}
-	b.found.count(d, effect, again, "processed message", text+b.toAvoid(d, first))
+	if first.on == b && b.retention() == workQueue && b.arrivals(everything).N == 0 {
+		b.found.count(d, b.inFlight(), again, processedMessage, text+untilCopied)
+		return
+	}
+	b.found.count(d, effect, again, processedMessage, text+b.toAvoid(d, first))
 }
 
 // interrupted is about the messages that a worker may be processing, and that an heir gets too.

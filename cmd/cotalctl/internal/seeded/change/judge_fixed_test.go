@@ -30,6 +30,8 @@ func TestJudgeFixed(t *testing.T) {
 		"a job moves to another worker":      {judgeHandedOver, []string{queue + "a S! t.1; b S! t.2", queue + "a S! t.1 t.2"}},
 		"an archive of a work queue":         {judgeDeleted, []string{queue + "a S t.1", queue + "A sources=[S]; a S t.1"}},
 		"a copied queue loses a subject":     {judgeStarved, []string{queue + "M mirror=S; a S!", queue + "M mirror=S; a S! t.1"}},
+		"workers merge on a copied queue":    {nil, []string{queue + "M mirror=S; a S! t.1; b S! t.2", queue + "M mirror=S; a S! t.1 t.2" + judgeEager}},
+		"a worker splits on a copied queue":  {nil, []string{queue + "M mirror=S; a S!", queue + "M mirror=S; a S! t.1; b S! t.2" + judgeEager}},
 		"a source leads back":                {judgeDoubled, []string{plain + "T t.3 sources=[S]; a S", plain + "T t.3; a S", "S t.1 t.2 sources=[T]; T t.3; a S"}},
 		"a mirror takes over":                {judgeRepeated, []string{plain + "M mirror=S; a S!", "M t.1 t.2; a M!"}},
 		"a republished subject loses a want": {judgeStarved, []string{feeds + "a S!", feeds + "a S! t.1"}},
@@ -55,6 +57,9 @@ func TestJudgeFixed(t *testing.T) {
 }
 
 const judgeFixedTraffic = 1
+
+// judgeEager ends a policy that is applied before the copies have acknowledged the traffic.
+const judgeEager = " at once"
 
 // judgeFixed is a history of policies in short. Semicolons part a stream with its subjects and settings, in which ~ is a blank, from a
 // service with its stream and filters. After the stream, ! lets apply create the consumer.
@@ -91,5 +96,7 @@ func (f *judgeFixed) step(flowPolicy, changeResult) (judgeStep, bool) {
 		return judgeStep{}, false
 	}
 	f.traffic += 2
-	return judgeStep{kind: fmt.Sprintf("%q", f.policies[0]), traffic: f.traffic, next: f.first()}, true
+	eager := strings.HasSuffix(f.policies[0], judgeEager)
+	f.policies[0] = strings.TrimSuffix(f.policies[0], judgeEager)
+	return judgeStep{eager: eager, kind: fmt.Sprintf("%q", f.policies[0]), traffic: f.traffic, next: f.first()}, true
 }

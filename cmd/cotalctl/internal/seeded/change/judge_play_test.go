@@ -27,6 +27,7 @@ type judgeStep struct {
 	restart bool   // of the server, after the traffic
 	next    flowPolicy
 	flags   []string
+	eager   bool // the change does not wait until the copies have acknowledged the traffic
 	brief   bool // the services only start afterwards, so the next step meets them in the middle of their backlog
 }
 
@@ -211,7 +212,6 @@ func (s *judgeStage) traffic(seed uint64) {
 			s.process(batch)
 		}
 	}
-	s.settle(true)
 }
 
 // pull asks for more than there is if most is large. The server then moves the consumer past the messages of other subjects.
@@ -283,6 +283,7 @@ func (s *judgeStage) stored() judgeStored {
 // prepare plays a step up to its change.
 func (s *judgeStage) prepare(step judgeStep) *judgeOutcome {
 	s.traffic(step.traffic)
+	s.settle(!step.eager)
 	if step.restart {
 		s.note("the server restarts")
 		s.target.restart()

@@ -290,6 +290,7 @@ func (d *judgeDraw) step(policy flowPolicy, last changeResult) (judgeStep, bool)
 	default:
 		step.kind, step.next = d.nextPolicy(policy, lists...)
 	}
+	step.eager = strings.Contains(step.kind, " worker") && !step.restart
 	d.previous = append(d.previous, policy)
 	return step, len(d.previous) <= judgeSteps
 }

@@ -366,7 +366,10 @@ func (i changeItem) claims(harms []judgeHarm) (all []judgeClaim) {
 		}
 		confirms := func(h judgeHarm) bool { return h.namedBy(i) && h.kind != judgeTwice }
 		c.real = len(sorted.Set(slice.Map(slice.Filter(harms, confirms), judgeHarm.message)))
-		ofKind := func(h judgeHarm) bool { return h.namedBy(i) && h.kind == kind }
+		ofKind := func(h judgeHarm) bool {
+			isOthers := kind == judgeRepeated && len(h.names) > 1 && !slices.Contains(h.names[1:], i.Name) // another consumer has processed it
+			return h.namedBy(i) && h.kind == kind && !isOthers
+		}
 		c.surely = len(sorted.Set(slice.Map(slice.Filter(harms, ofKind), judgeHarm.message)))
 		all = append(all, c)
 	}
