@@ -53,14 +53,16 @@ func (k link) lowers(limit string) bool {
 
 // wanted returns what the consumers of the stream select before the run, and after it. One that a client has yet to create does not count.
 func (b *backlog) wanted() (was, is []subject.Pattern) {
+	lines := Reach(b.after.all)
 	for _, d := range b.deliveries {
+		givesWay := b.retention() == workQueue && len(d.is) == 0 && subject.AnyOverlap(d.filters(), lines) // the run deletes it for a line
 		if d.consumer != nil {
 			was = append(was, d.consumer.Config.Filters()...)
 		}
 		switch {
 		case d.step != nil:
 			is = append(is, d.step.Declared.Filters()...)
-		case d.consumer == nil || d.consumer.Deleted:
+		case d.consumer == nil || d.consumer.Deleted || givesWay:
 		case b.clientDecides(d):
 			is = append(is, subject.Common(d.consumer.Config.Filters(), Reach(d.is)...)...)
 		default:
