@@ -21,6 +21,7 @@ func (b *backlog) ofArrivals() []apply.Item {
 	for _, k := range b.links {
 		b.leftOut(&found, k)
 	}
+	b.dropped(&found)
 	b.unqueued(&found)
 	items := slice.Map(found, func(f finding) apply.Item { return f.item(apply.StoreName(b.Label)) })
 	for _, k := range slice.Filter(b.links, func(k link) bool { return k.is && !k.was && k.kind != republish }) {
@@ -29,7 +30,7 @@ func (b *backlog) ofArrivals() []apply.Item {
 	return items
 }
 
-// leftOut is about the messages of its origin that a link does not bring.
+// leftOut is about the messages of its origin that a source does not bring.
 func (b *backlog) leftOut(found *findings, k link) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
 	if k.startsLate() && k.from.Messages > 0 && k.from.Oldest.Before(b.Newest) {
@@ -39,8 +40,19 @@ func (b *backlog) leftOut(found *findings, k link) {
 	if k.is && k.kind == source && isNews && k.lowers(messageSize) {
 		say("stops copying from " + k.from.Label + " at the first message that is above its " + messageSize)
 	}
-	if k.kind == republish && k.is && !k.was {
-		say("drops each message that " + k.from.Label + " republishes and that it cannot store at once, or that has a header such as Nats-Expected-Stream")
+}
+
+// dropped is about a new route by republishing, which sends each message once and with the publisher's headers.
+func (b *backlog) dropped(found *findings) {
+	for _, r := range b.origins() {
+		if len(r.links) == 0 || r.links[0].kind != republish || r.links[0].was || !r.is() {
+			continue
+		}
+		text := "drops each message that " + r.origin.Label + " republishes and that it cannot store at once, or that has a header such as Nats-Expected-Stream"
+		if len(r.links) > 1 {
+			text = "gets copies from " + r.links[0].to.Label + ", which " + text
+		}
+		found.say(delivery{step: ofStore}, apply.Note, text)
 	}
 }
 
@@ -74,7 +86,7 @@ func (b *backlog) wanted() (was, is []subject.Pattern) {
 
 // unqueued is about the new jobs of a work queue that another stream copies. The queue keeps only those for which a consumer exists.
 func (b *backlog) unqueued(found *findings) {
-	if b.retention() != workQueue || b.copier == nil || b.Deleted {
+	if !b.isCopiedQueue() || b.Deleted {
 		return
 	}
 	kept, keeps := b.wanted()
@@ -118,10 +130,10 @@ func (r route) carries() bool {
 	return r.hasCopied() || r.is() || arrives
 }
 
-// isNew reports whether the change opens one of the routes.
+// isNew reports whether the change opens one of the routes, or may lead further subjects into them.
 func (f fork) isNew() bool {
 	opens := func(k link) bool { return k.is && !k.was }
-	return slices.ContainsFunc(f.one.links, opens) || slices.ContainsFunc(f.other.links, opens)
+	return slices.ContainsFunc(f.one.links, opens) || slices.ContainsFunc(f.other.links, opens) || f.one.origin.Alters("subjects")
 }
 
 // doubled is about the messages that get to the stream by two routes.

@@ -214,7 +214,7 @@ func (b *backlog) begins(d delivery) {
 	}
 	stored := b.count(portion{subjects: line.Reach(), after: b.startOf(line), through: unbounded})
 	stored = stored.plus(b.arrivals(line.Reach()))
-	comesLate := (b.retention() == interest || b.retention() == workQueue && b.copier != nil) && !line.Standing
+	comesLate := (b.retention() == interest || b.isCopiedQueue()) && !line.Standing
 	stored.Bound = stored.Bound || comesLate
 	switch {
 	case len(d.was) == 0:

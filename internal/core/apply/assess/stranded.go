@@ -68,13 +68,24 @@ func (b *backlog) withoutLine(d delivery, h handover, lost Amount) {
 			text += " until the holder is provisioned again"
 		}
 	}
-	b.found.count(d, b.ofLeaving(d), lost, waitingMessage, text)
+	b.found.count(d, b.ofLeaving(d), lost, waitingMessage, text+b.mayDrop())
 }
+
+// mayDrop ends a finding about the messages that lose their reader.
+func (b *backlog) mayDrop() string {
+	if b.isCopiedQueue() {
+		return "; a copied queue can delete those for which it has no consumer"
+	}
+	return ""
+}
+
+// isCopiedQueue reports whether the stream is a work queue that a source or mirror reads after the run.
+func (b *backlog) isCopiedQueue() bool { return b.retention() == workQueue && b.copier != nil }
 
 // withoutSubjects words the loss of a consumer with narrower filters. A client may choose to finish its backlog first.
 func (b *backlog) withoutSubjects(d delivery, lost Amount) {
 	deletes := b.dropsUnwanted()
-	effect := harmIf((d.step != nil || deletes) && !b.restores(d.consumer.ConsumerInfo, deletes))
+	effect := harmIf((d.step != nil || deletes || b.isCopiedQueue()) && !b.restores(d.consumer.ConsumerInfo, deletes))
 	switch {
 	case d.consumer.Left && deletes:
 		lost.Bound = true // another consumer may want some
@@ -84,7 +95,7 @@ func (b *backlog) withoutSubjects(d delivery, lost Amount) {
 	case deletes:
 		b.found.count(d, effect, lost, waitingMessage, "the narrower filter deletes %s, unless another consumer wants them")
 	default:
-		b.found.count(d, effect, lost, waitingMessage, "with the narrower filter, "+loseReader)
+		b.found.count(d, effect, lost, waitingMessage, "with the narrower filter, "+loseReader+b.mayDrop())
 	}
 }
 
@@ -138,10 +149,9 @@ func (b *backlog) handOver(d delivery, kept []subject.Pattern, position uint64) 
 			}
 			continue
 		}
-		if d.isReadBy(g.Profile) && g.how != begins { // it may have had them, or be owed them too
-			g.stored = portion{subjects: g.Reach(), through: unbounded}
-		}
-		h.mayTake = h.mayTake || b.reaches(g, lost).N > 0
+		hasCopies := func(f fork) bool { return f.shared(lost.subjects, g.Reach()) != nil }
+		mayHaveHad := d.isReadBy(g.Profile) && g.how != begins && slices.ContainsFunc(forks(b, g.on), hasCopies)
+		h.mayTake = h.mayTake || mayHaveHad || b.reaches(g, lost).N > 0
 	}
 	return h
 }
@@ -183,7 +193,7 @@ func (b *backlog) surelyGets(g gain, d delivery, lost portion) []subject.Pattern
 		skipped.through = position
 		return position == 0 || way.keepsSequences() && b.count(skipped).N == 0
 	}
-	comesLate := g.on == b && b.dropsUnwanted() && len(d.is) > 0 && !g.Standing
+	comesLate := g.on == b && !g.Standing && (b.dropsUnwanted() && len(d.is) > 0 || b.isCopiedQueue())
 	neverMade := g.Standing && b.change.Moment != Done && g.on.step(g.Name) == nil
 	switch {
 	case !hasAll || !g.on.ConsumersKnown || !g.takesOver():

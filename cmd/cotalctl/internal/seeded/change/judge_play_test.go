@@ -320,7 +320,8 @@ func (s *judgeStage) change(step judgeStep, o *judgeOutcome) {
 		}
 		r = s.run(step.next, append(flags, changeForce)...)
 	}
-	waitsForClient := r.Applied && len(r.Undone) == 0 && slices.ContainsFunc(r.Items, func(i changeItem) bool { return i.Effect == "unmet" })
+	isInForce := r.Applied || step.next.yaml() == s.policy.yaml()
+	waitsForClient := isInForce && len(r.Undone) == 0 && slices.ContainsFunc(r.Items, func(i changeItem) bool { return i.Effect == "unmet" })
 	switch {
 	case r.code == 0 || waitsForClient:
 	case r.Items == nil && !strings.Contains(r.stderr, "policy.yaml:"), r.code == 1 && r.Items != nil:

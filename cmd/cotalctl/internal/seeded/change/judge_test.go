@@ -216,10 +216,12 @@ func (c *judgeCourt) judge(s *judgeStage, name string, step judgeStep, trial jud
 	for _, i := range plan.Items {
 		for _, claim := range i.claims(harms) {
 			s.counts["harms that a plan names"]++
+			most := claim.copies + len(trial.control.unwanted[i.Name])
+			isOff := claim.exact && (claim.figure < claim.real || claim.figure > most)
 			switch {
 			case claim.real == 0:
 				alarms += fmt.Sprintf("\n%s: false alarm, %s: %s: %s [%s]", name, step.kind, i.Name, i.says(), i.Effect)
-			case claim.exact && claim.real != claim.figure, claim.figure > 0 && claim.surely > claim.figure && !strings.Contains(i.says(), "about"):
+			case isOff, claim.figure > 0 && claim.surely > claim.figure && !strings.Contains(i.says(), "about"):
 				s.fail("a figure is wrong: "+claim.kind.name, "%s: %s: want %d", i.Name, i.says(), claim.real)
 			}
 		}

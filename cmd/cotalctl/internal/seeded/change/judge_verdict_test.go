@@ -281,7 +281,8 @@ func (o *judgeOutcome) queued(stream string, number int) bool {
 // unqueued is about the new jobs that a work queue loses to a copy although its own settings stay.
 func (t judgeTrial) unqueued() (found []judgeHarm) {
 	for _, was := range t.control.policy.Streams {
-		if is, _ := t.changed.policy.stream(was.Name); was.Settings["retention"] != "workqueue" || is.yaml() != was.yaml() {
+		is, _ := t.changed.policy.stream(was.Name)
+		if was.Settings["retention"] != "workqueue" || is.yaml() != was.yaml() || strings.Contains(is.yaml(), "max_") {
 			continue
 		}
 		for _, number := range sorted.Set(t.changed.tapped) {
@@ -349,6 +350,7 @@ type judgeClaim struct {
 	figure int // 0 if it has none
 	exact  bool
 	real   int // the messages of which it is true
+	copies int // likewise, but a message counts as often as the harm happens to it
 	surely int // those of them for which it is the only way to name the harm
 }
 
@@ -366,6 +368,7 @@ func (i changeItem) claims(harms []judgeHarm) (all []judgeClaim) {
 		}
 		confirms := func(h judgeHarm) bool { return h.namedBy(i) && h.kind != judgeTwice }
 		c.real = len(sorted.Set(slice.Map(slice.Filter(harms, confirms), judgeHarm.message)))
+		c.copies = max(c.real, judgeCount(harms, func(h judgeHarm) bool { return confirms(h) && h.kind == kind }))
 		ofKind := func(h judgeHarm) bool {
 			isOthers := kind == judgeRepeated && len(h.names) > 1 && !slices.Contains(h.names[1:], i.Name) // another consumer has processed it
 			return h.namedBy(i) && h.kind == kind && !isOthers
