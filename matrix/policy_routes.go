@@ -246,7 +246,7 @@ func (p *policy) warnRefusedCopies(c *contract.Contract, st *policyStore, route 
 	reached := p.follow(c, st, arrival{account: st.account, subjects: route.to.reach})
 	if i := slices.IndexFunc(reached, func(a arrival) bool { return a.store != nil }); i >= 0 {
 		p.warnings = append(p.warnings, &problem.Problem{Pos: route.to.at.Pos(),
-			What: fmt.Sprintf("stream %s will not store the messages that %s has from a source and republishes", reached[i].store.name, st.name),
+			What: fmt.Sprintf("from nats-server 2.15 on, stream %s will not store the messages that %s has from a source and republishes", reached[i].store.name, st.name),
 			Hint: "the server refuses them: give it sources instead, or republish from the first stream"})
 	}
 }

@@ -8,7 +8,7 @@ var All = []*Fact{
 	AcceptsScopedResponder, DelaysBadSentinel, ReadsSecondResponse, KeepsCalloutLogins,
 	EnforcesOperatorExpiry, LimitsConnectSeparately, AppliesCalloutLimits, ShowsCalloutTags, NamesSystemAccount,
 	ChecksLeafRemotes, ReportsWriteErrors, ResetsConsumers, LimitsConsumersByDefault, SnapshotsMessages,
-	AcceptsLongAcks, CopiesScheduleSource,
+	RefusesSourceHeader, AcceptsLongAcks, CopiesScheduleSource,
 }
 
 // The security holes.
@@ -129,6 +129,10 @@ var (
 	}
 	LimitsConsumersByDefault = &Fact{
 		Text:     "a stream without a limit takes only 1,000 consumers",
+		Releases: []Range{{From: "2.15"}},
+	}
+	RefusesSourceHeader = &Fact{
+		Text:     "a stream refuses a published message with the header of a source",
 		Releases: []Range{{From: "2.15"}},
 	}
 	AcceptsLongAcks = &Fact{

@@ -208,7 +208,7 @@ func (b *backlog) takenJobs(k link) []apply.Item {
 	}
 	if k.begins() {
 		lost := b.stored(everything, wanted)
-		lost.Bound = lost.Bound || k.startsLate() || k.hasCopied || b.CopiesCompete()
+		lost.Bound = true // a server can leave some for later
 		found.count(cause, apply.Deletes, lost, "message", copier.Label+acknowledges+"deletes %s that no consumer holds")
 	}
 	return slice.Map(found, func(f finding) apply.Item {

@@ -177,7 +177,7 @@ func (b *backlog) origins() []route {
 		rest := b.routes[i]
 		for _, k := range rest.origin.links {
 			loops := slices.ContainsFunc(rest.links, k.equals)
-			isIgnored := k.kind == source && len(rest.links) > 0 && rest.links[0].kind == republish // a stream stores no such message
+			isIgnored := k.kind == source && len(rest.links) > 0 && rest.links[0].kind == republish && rest.links[0].to.RefusesSourced()
 			if reached[k.from] < mostRoutes && !loops && !isIgnored {
 				reached[k.from]++
 				b.routes = append(b.routes, route{k.from, slices.Concat([]link{k}, rest.links)})

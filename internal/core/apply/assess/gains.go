@@ -217,9 +217,11 @@ func (b *backlog) begins(d delivery) {
 	comesLate := (b.retention() == interest || b.isCopiedQueue()) && !line.Standing
 	stored.Bound = stored.Bound || comesLate
 	switch {
+	case len(d.was) == 0 && b.hasVanished():
+		b.found.count(d, apply.Note, stored, storedMessage, "is new, and begins with %s, processed or not")
 	case len(d.was) == 0:
 		b.found.count(d, apply.Note, stored, storedMessage, "is new, and begins with %s")
-	case d.was[0].Standing && b.retention() != workQueue:
+	case d.was[0].Standing && b.retention() != workQueue, b.hasVanished():
 		b.found.count(d, apply.Note, stored, storedMessage, "is created anew, and begins with %s, processed or not")
 	}
 	if comesLate && len(d.was) == 0 {
@@ -229,6 +231,9 @@ func (b *backlog) begins(d delivery) {
 		b.beginsAfter(d, line)
 	}
 }
+
+// hasVanished reports whether a stream that had readers is created again. Its sources and its mirror then copy everything anew.
+func (b *backlog) hasVanished() bool { return b.Actual == nil && len(b.before.all) > 0 }
 
 // beginsAfter is about the messages before the start of a new consumer that its forerunner has not selected.
 func (b *backlog) beginsAfter(d delivery, line Line) {

@@ -49,6 +49,11 @@ func (b *backlog) strandedWaiting(d delivery, kept []subject.Pattern) {
 	}
 	rest := b.unread(c, slices.Concat(kept, h.taken))
 	h.report(b, d, lost, rest, "")
+	if b.isCopiedQueue() && h.taker != nil && h.taker.on == b { // two consumers of a queue cannot share a subject
+		lost.Bound = true
+		b.found.count(d, b.inFlight(), lost, waitingMessage,
+			"the queue deletes %s if its copy acknowledges them just when they change hands; let the workers finish them first")
+	}
 	rest.Bound = rest.Bound || h.mayTake || kept != nil && c.Unacked > 0
 	if kept == nil {
 		b.withoutLine(d, h, rest)
@@ -108,7 +113,11 @@ func (b *backlog) strandedUnmade(d delivery, kept []subject.Pattern) {
 	d.step = nil // the grants do it
 	h := b.handOver(d, kept, 0)
 	rest := b.stored(Reach(d.was), slices.Concat(kept, h.taken))
-	h.report(b, d, b.stored(Reach(d.was), kept), rest, unmade)
+	lost := b.stored(Reach(d.was), kept)
+	if b.hasVanished() {
+		lost = b.arrivals(Reach(d.was))
+	}
+	h.report(b, d, lost, rest, unmade)
 	rest.Bound = rest.Bound || h.mayTake
 	if kept != nil {
 		b.found.count(d, apply.Note, rest, waitingMessage, unmade+"with the narrower filter, "+loseReader)

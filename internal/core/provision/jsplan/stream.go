@@ -64,6 +64,11 @@ func (s *Store) Alters(field string) bool {
 	return slices.ContainsFunc(s.Changes, func(c resources.Change) bool { return c.Field == field })
 }
 
+// RefusesSourced reports whether the stream is known to refuse a message that another one has from a source and republishes.
+func (s *Store) RefusesSourced() bool {
+	return s.Release != "" && serverfacts.RefusesSourceHeader.HoldsOn(s.Release)
+}
+
 // CopiesCompete reports whether a source or mirror of the stream would be a worker like any other, whose filter no consumer may share.
 // That ended with durable consumers for copies, which came with the request to reset one.
 func (s *Store) CopiesCompete() bool {

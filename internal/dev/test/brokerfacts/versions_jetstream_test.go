@@ -73,6 +73,15 @@ func resetsConsumers(s *stock) bool {
 	return s.happens(serverfacts.ResetsConsumers, func() bool { return natstest.Must(consumer.Info(s.t.Context()))(s.t).NumPending == 1 })
 }
 
+func refusesSourceHeader(s *stock) bool {
+	js, stream := s.stream(jetstream.StreamConfig{})
+	m := nats.NewMsg(stream.CachedInfo().Config.Subjects[0])
+	natstest.Must(js.PublishMsg(s.t.Context(), m))(s.t)
+	m.Header.Set("Nats-Stream-Source", "ORIGIN 1 > >")
+	_, err := js.PublishMsg(s.t.Context(), m)
+	return err != nil
+}
+
 func limitsConsumersByDefault(s *stock) bool {
 	_, stream := s.stream(jetstream.StreamConfig{Storage: jetstream.MemoryStorage})
 	create := func(n int) error {

@@ -42,6 +42,7 @@ var measurements = map[*serverfacts.Fact]func(*stock) bool{
 	serverfacts.ResetsConsumers:          resetsConsumers,
 	serverfacts.LimitsConsumersByDefault: limitsConsumersByDefault,
 	serverfacts.SnapshotsMessages:        snapshotsMessages,
+	serverfacts.RefusesSourceHeader:      refusesSourceHeader,
 	serverfacts.AcceptsLongAcks:          acceptsLongAcks,
 	serverfacts.CopiesScheduleSource:     copiesScheduleSource,
 }
