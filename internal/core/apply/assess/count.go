@@ -55,6 +55,7 @@ type contents struct {
 	*Store
 	*inquiry
 	subjects func() *subject.Table[held] // nil if they are not known
+	tallies  map[[2]string]*tally        // by their filters and the others
 
 	// wasCopied means that a source or mirror reads it before the run. A work queue then keeps a processed job until the copy has
 	// acknowledged it too, which under steady traffic takes long.
@@ -63,7 +64,7 @@ type contents struct {
 
 func newContents(s *Store, asked *inquiry) contents {
 	subjects := func() *subject.Table[held] { return tableOf(asked.ask(Question{Place: s.Place, About: Counts}).Counts) }
-	return contents{Store: s, inquiry: asked, subjects: sync.OnceValue(subjects)}
+	return contents{Store: s, inquiry: asked, subjects: sync.OnceValue(subjects), tallies: map[[2]string]*tally{}}
 }
 
 // held is the number of stored messages of one subject.
@@ -94,12 +95,29 @@ func (s contents) stored(filters, others []subject.Pattern) (n Amount) {
 		}
 		return Amount{N: s.Messages, Bound: true}
 	}
-	for _, h := range s.subjects().Overlapping(filters...) {
+	return Amount{N: s.tally(filters, others).messages}
+}
+
+// tally is what the stored subjects say about some filters. Many consumers have the same, so it is made once.
+type tally struct {
+	messages uint64
+	families func() []subject.Pattern
+}
+
+func (s contents) tally(filters, others []subject.Pattern) *tally {
+	key := [2]string{spaced(filters), spaced(others)}
+	if s.tallies[key] != nil {
+		return s.tallies[key]
+	}
+	matching := s.subjects().Overlapping(filters...)
+	t := &tally{families: sync.OnceValue(func() []subject.Pattern { return familiesOf(matching, filters, others) })}
+	for _, h := range matching {
 		if !subject.AnyOverlap([]subject.Pattern{h.subject}, others) {
-			n.N += h.messages
+			t.messages += h.messages
 		}
 	}
-	return n
+	s.tallies[key] = t
+	return t
 }
 
 // families returns few patterns that match all the messages that stored counts, and nothing that the others match.
@@ -107,8 +125,12 @@ func (s contents) families(filters, others []subject.Pattern) []subject.Pattern 
 	if s.subjects() == nil {
 		return slice.Filter(filters, func(p subject.Pattern) bool { return !subject.CoveredBy(p, others) })
 	}
+	return slices.Clip(s.tally(filters, others).families())
+}
+
+func familiesOf(stored []held, filters, others []subject.Pattern) []subject.Pattern {
 	found := map[subject.Pattern]bool{}
-	for _, h := range s.subjects().Overlapping(filters...) {
+	for _, h := range stored {
 		if subject.CoveredBy(h.subject, others) {
 			continue
 		}
