@@ -25,6 +25,16 @@ func (s *site) changeOn(servers string) outcome {
 	return s.change("--servers", servers)
 }
 
+// changeAfterSplit goes on when the sides have met. Their resolvers exchange accounts at a moment of their choice. A run that meets that
+// moment stops without a change, and asks to be repeated.
+func (s *site) changeAfterSplit() outcome {
+	run := s.change("--servers", "3")
+	if run.code == 3 && run.names("during this run; it was not overwritten") {
+		return s.change("--servers", "3")
+	}
+	return run
+}
+
 // removeOnMinority removes a user while only the first member runs.
 func (s *site) removeOnMinority(t *guarantee.T, user holder) {
 	t.Helper()
@@ -94,13 +104,13 @@ func bothSidesRemove(t *guarantee.T, s *site) {
 	all.awaitReady(s)
 	natstest.Until(t, "all servers to refuse bob", func() bool { return !all.admit(bob) })
 	if s.checkout == standby { // its policy still lists Bob
-		if repeated := s.change("--servers", "3"); repeated.code != 3 || !repeated.names("is undone") {
+		if repeated := s.changeAfterSplit(); repeated.code != 3 || !repeated.names("is undone") {
 			t.Violated("the minority's copy exits with %d, want 3 and that its changes are undone", repeated.code)
 		}
 	}
 	s.checkout = main
 	till.users = []string{"ann"}
-	s.change("--servers", "3").want(0)
+	s.changeAfterSplit().want(0)
 	if all.admit(bob) || slices.ContainsFunc(held, all.admit) {
 		t.Violated("after the repeated run a removed user logs in")
 	}
@@ -137,7 +147,7 @@ func oneCopyOnBothSides(t *guarantee.T, s *site) {
 
 	all[1:].start(s)
 	all.awaitReady(s)
-	s.change("--servers", "3").want(0)
+	s.changeAfterSplit().want(0)
 	if all.admit(bob) || all.admit(cy) {
 		t.Violated("after the repeated run a removed user logs in")
 	}
