@@ -7,6 +7,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
@@ -85,6 +86,7 @@ func Admin(t testing.TB, d *keydir.Dir, url, space, account string) nats.JetStre
 	claims := jwt.NewUserClaims(public)
 	claims.IssuerAccount = a.Public
 	claims.Pub.Allow, claims.Sub.Allow = jwt.StringList{">"}, jwt.StringList{">"}
+	<-time.After(time.Until(time.Unix(a.Claims.Revocations[jwt.All]+1, 0))) // a revocation covers its whole second
 	token, err := claims.Encode(key)
 	natstest.OK(t, err)
 	nc, err := nats.Connect(url, nats.UserJWTAndSeed(token, string(seed)), nats.Timeout(Patience), nats.MaxReconnects(0))
