@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
 
 // judgeFull (D062) reports streams and accounts that refuse the next message, or soon will.
@@ -92,10 +93,9 @@ const originNotFound = "stream not found"
 
 // externalOrigins returns the names of a stream's mirror and sources that are in another account or domain.
 func externalOrigins(config resources.Config) (names []string) {
-	sources, _ := config["sources"].([]any)
-	for _, origin := range append(slices.Clone(sources), config["mirror"]) {
-		if field(origin, "external") != nil {
-			name, _ := field(origin, "name").(string)
+	for _, origin := range jsplan.OriginSettings(config) {
+		if origin["external"] != nil {
+			name, _ := origin["name"].(string)
 			names = append(names, name)
 		}
 	}

@@ -112,7 +112,7 @@ func (c storeCase) renamesAway(transform any) bool {
 	if destination == "" {
 		return false
 	}
-	rename := renaming.New(subject.Lenient(cmp.Or(source, ">")), destination)
+	rename := renaming.Transform(source, destination)
 	return slices.ContainsFunc(c.Subjects, func(filter subject.Pattern) bool {
 		return subject.Covers(rename.From, filter) && !subject.Overlaps(rename.To, resources.ForAnyUser(filter))
 	})

@@ -22,8 +22,7 @@ import (
 
 // unstatedOrigins names the settings of a stream's mirror and sources that a policy cannot state, or has not stated.
 func unstatedOrigins(s *jsplan.Store) (lost []string) {
-	sources, _ := s.Actual["sources"].([]any)
-	for _, origin := range append(slices.Clip(sources), s.Actual["mirror"]) {
+	for _, origin := range jsplan.OriginSettings(s.Actual) {
 		settings, _ := jsmodel.Pruned(origin).(map[string]any)
 		name, _ := settings["name"].(string)
 		for _, key := range slice.Filter(sorted.Keys(settings), func(key string) bool { return key != "name" }) {

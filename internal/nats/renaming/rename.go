@@ -2,6 +2,7 @@
 package renaming
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -52,6 +53,12 @@ func New(from subject.Pattern, destination string) Rename {
 	}
 	r.To = subject.Lenient(strings.Join(to, "."))
 	return r
+}
+
+// Transform reads a subject transform, in which an empty source means every subject and an empty destination renames nothing.
+func Transform(source, destination string) Rename {
+	from := subject.Lenient(cmp.Or(source, ">"))
+	return New(from, cmp.Or(destination, string(from)))
 }
 
 // Unchanged returns the Rename under which the subjects of a pattern keep their names.

@@ -29,7 +29,7 @@ func (x *comparison) turnedAway(store *Store) (items []apply.Item) {
 			text = fmt.Sprintf("refuses messages above %v bytes from now on", c.New)
 		case c.Field == "max_bytes" && lowers(c) && resources.Number(c.New) < smallStream && s.Next()["discard"] != "new":
 			text = fmt.Sprintf("keeps no message above %v bytes from now on", c.New)
-			users = append(x.feeding(s.Place), x.readers(s.Place)...)
+			users = append(x.feeding(s.Place), x.after.receiving(s.Place, everything)...)
 			for _, e := range slice.Filter(users, func(e end) bool { return e.profile == "" && e.Place != s.Place }) {
 				x.say(e.Place, false, "the larger messages of "+s.Label+" no longer reach ", "")
 			}
@@ -67,15 +67,7 @@ func (x *comparison) feeding(stream travel.Place) []end {
 	origins := x.after.Origins(stream, everything...)
 	found := x.after.sending(origins)
 	if slices.ContainsFunc(origins, func(v travel.View) bool { return !keepsReply(v) }) {
-		found = append(found, x.readers(stream)...)
-	}
-	return found
-}
-
-// readers returns the receivers of a stream's messages and of their copies.
-func (x *comparison) readers(stream travel.Place) (found []end) {
-	for _, there := range x.after.Onward(stream, everything) {
-		found = append(found, x.after.receivers.at(there.Place, patterns(there.May.Pub.Allow)...)...)
+		found = append(found, x.after.receiving(stream, everything)...)
 	}
 	return found
 }

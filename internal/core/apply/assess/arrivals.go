@@ -142,7 +142,7 @@ func (b *backlog) doubled(found *findings) {
 	var origin, ofNew string
 	for _, f := range slice.Filter(forks(b, b), fork.isNew) {
 		shared := f.shared(everything, everything)
-		if slices.EqualFunc(f.one.links, f.other.links, link.equals) || shared == nil {
+		if f.one.hasLinksOf(f.other) || shared == nil {
 			continue
 		}
 		first := f.one.brought(shared)

@@ -94,7 +94,7 @@ func (b *backlog) addLinks(config resources.Config, captures *subject.Table[*bac
 		copies(source, s)
 	}
 	if r := routes.RePublish; r != nil {
-		rename := renameOf(r.Source, r.Destination)
+		rename := renaming.Transform(r.Source, r.Destination)
 		for _, to := range captures.Overlapping(rename.To) {
 			add(link{from: b, to: to, kind: republish, selects: []renaming.Rename{rename}})
 		}
@@ -120,19 +120,9 @@ func selection(s *server.StreamSource) (selects []renaming.Rename) {
 		selects = append(selects, renaming.Unchanged(subject.Pattern(s.FilterSubject)))
 	}
 	for _, t := range s.SubjectTransforms {
-		selects = append(selects, renameOf(t.Source, t.Destination))
+		selects = append(selects, renaming.Transform(t.Source, t.Destination))
 	}
 	return selects
-}
-
-func renameOf(src, dest string) renaming.Rename {
-	if src == "" {
-		src = ">"
-	}
-	if dest == "" {
-		return renaming.Unchanged(subject.Pattern(src))
-	}
-	return renaming.New(subject.Pattern(src), dest)
 }
 
 // transforms returns the subject_transform that a stream had, has and gets. Each also renames the copies that arrive.
@@ -140,7 +130,7 @@ func (b *backlog) transforms() (all []renaming.Rename) {
 	for _, config := range append(jsplan.FormerRoutes(b.Actual), b.Actual, b.Next()) {
 		if config["subject_transform"] != nil {
 			t := routesOf(config).Transform
-			all = append(all, renameOf(t.Source, t.Destination))
+			all = append(all, renaming.Transform(t.Source, t.Destination))
 		}
 	}
 	return all
@@ -185,6 +175,10 @@ func (b *backlog) origins() []route {
 		}
 	}
 	return b.routes
+}
+
+func (r route) hasLinksOf(other route) bool {
+	return slices.EqualFunc(r.links, other.links, link.equals)
 }
 
 func (r route) all(holds func(link) bool) bool {

@@ -161,12 +161,17 @@ func (x *comparison) gained(e end) {
 	}
 	newStream := e.Stream != "" && x.before.Streams[e.Place] == nil
 	own := x.before.own[owner{e.Place, e.profile, subject.Sub}]
-	for _, f := range x.after.only(origins, x.before.Origins(e.Place, slice.AppendNew(slices.Clip(own), e.subject)...)) {
+	newToProfile := x.after.only(origins, x.before.Origins(e.Place, own...))
+	newToLine := newToProfile
+	if !slices.Contains(own, e.subject) {
+		newToLine = x.after.only(origins, x.before.Origins(e.Place, append(slices.Clip(own), e.subject)...))
+	}
+	for _, f := range newToLine {
 		if !newStream || f.takes(travel.Import, travel.Service) {
 			x.reaches(e, f, true, "can now reach")
 		}
 	}
-	for _, f := range x.after.only(origins, x.before.Origins(e.Place, own...)) {
+	for _, f := range newToProfile {
 		if f.takes(travel.Republish, travel.Transform, travel.Source) {
 			x.reaches(e, f, true, "can now reach")
 		}
@@ -247,6 +252,14 @@ func (s *side) sending(origins []travel.View) (found []end) {
 				found = append(found, e)
 			}
 		}
+	}
+	return found
+}
+
+// receiving returns the receivers of some subjects of a place, there and wherever the messages go on to.
+func (s *side) receiving(from travel.Place, subjects []subject.Pattern) (found []end) {
+	for _, there := range s.Onward(from, subjects) {
+		found = append(found, s.receivers.at(there.Place, patterns(there.May.Pub.Allow)...)...)
 	}
 	return found
 }

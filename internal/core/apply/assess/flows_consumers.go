@@ -129,7 +129,7 @@ func (x *comparison) unwanted(s *Store) {
 		return
 	}
 	route := routesOf(s.Next()).RePublish
-	rename := renameOf(route.Source, route.Destination)
+	rename := renaming.Transform(route.Source, route.Destination)
 	was, is := x.wanted(s)
 	republished := subject.Common(subject.Common(was, rename.From), x.before.Holds(s.Place)...)
 	lost := slice.Filter(republished, func(p subject.Pattern) bool { return !subject.CoveredBy(p, is) })
@@ -142,16 +142,14 @@ func (x *comparison) emptied(s *Store) {
 		return
 	}
 	if route := routesOf(s.Next()).RePublish; route.HeadersOnly && !routesOf(s.Actual).RePublish.HeadersOnly {
-		x.sayOnward(s, []subject.Pattern{renameOf(route.Source, route.Destination).To}, " republishes only headers, so its payloads no longer reach ")
+		x.sayOnward(s, []subject.Pattern{renaming.Transform(route.Source, route.Destination).To}, " republishes only headers, so its payloads no longer reach ")
 	}
 }
 
 // sayOnward adds a note about a stream for each receiver of some subjects that it republishes.
 func (x *comparison) sayOnward(s *Store, subjects []subject.Pattern, why string) {
-	for _, there := range x.after.Onward(travel.Place{Account: s.Account}, subjects) {
-		for _, e := range x.after.receivers.at(there.Place, patterns(there.May.Pub.Allow)...) {
-			x.say(e.Place, false, s.Label+why, e.profile)
-		}
+	for _, e := range x.after.receiving(travel.Place{Account: s.Account}, subjects) {
+		x.say(e.Place, false, s.Label+why, e.profile)
 	}
 }
 

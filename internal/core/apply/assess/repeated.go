@@ -237,7 +237,7 @@ func (g gain) doubledOrigin() *backlog {
 		return nil
 	}
 	for _, f := range forks(g.on, g.on) {
-		areTwo := !slices.EqualFunc(f.one.links, f.other.links, link.equals) && f.one.carries() && f.other.carries()
+		areTwo := !f.one.hasLinksOf(f.other) && f.one.carries() && f.other.carries()
 		if areTwo && f.shared(g.Reach(), g.Reach()) != nil {
 			return f.one.origin
 		}

@@ -34,7 +34,7 @@ func (l *ledger) subscriptions(v *Version, config func(*backlog) resources.Confi
 		back := append(slice.Map(published, renaming.Unchanged), b.transforms()...)
 		outlets.Add(&outlet{subscription{on: b}, back}, subject.InAccount(b.Account, published...)...)
 		if r := routesOf(config(b)).RePublish; r != nil {
-			rename := renameOf(r.Source, r.Destination)
+			rename := renaming.Transform(r.Source, r.Destination)
 			outlets.Add(&outlet{subscription{on: b, republished: true}, []renaming.Rename{rename.Reverse()}}, subject.InAccount(b.Account, rename.To)...)
 		}
 	}
@@ -65,7 +65,7 @@ func overlaps(firsts, seconds []subscription) (all []overlap) {
 	for _, second := range slice.Filter(seconds, func(s subscription) bool { return s.republished }) {
 		for _, first := range firsts {
 			for _, f := range forks(first.on, second.on) {
-				isOneWay := first.republished && first.on == second.on && slices.EqualFunc(f.one.links, f.other.links, link.equals)
+				isOneWay := first.republished && first.on == second.on && f.one.hasLinksOf(f.other)
 				isUnseen := !first.republished && len(f.one.links) > 0
 				if shared := f.shared(first.subjects, second.subjects); shared != nil && !isOneWay && !isUnseen {
 					all = append(all, overlap{f, first.on, second.on, shared})
@@ -120,7 +120,7 @@ func (b *backlog) wantsMore() bool {
 
 // repeats reports whether an overlap has the routes of another one, and no more subjects.
 func (m overlap) repeats(other overlap) bool {
-	sameRoutes := slices.EqualFunc(m.one.links, other.one.links, link.equals) && slices.EqualFunc(m.other.links, other.other.links, link.equals)
+	sameRoutes := m.one.hasLinksOf(other.one) && m.other.hasLinksOf(other.other)
 	return sameRoutes && m.first == other.first && m.second == other.second && resources.Uncovered(m.subjects, other.subjects) == ""
 }
 

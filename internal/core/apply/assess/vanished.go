@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
 
 // Loss is what is known of a store that an earlier run has made, and that has lost its messages.
@@ -100,9 +101,7 @@ func (c Change) copies() map[travel.Place][]string {
 	named := slice.Group(c.Stores, func(s *Store) string { return s.Stream })
 	copies := map[travel.Place][]string{}
 	for _, s := range c.Stores {
-		origins, _ := s.Actual["sources"].([]any)
-		for _, origin := range append(slices.Clone(origins), s.Actual["mirror"]) {
-			settings, _ := origin.(map[string]any)
+		for _, settings := range jsplan.OriginSettings(s.Actual) {
 			name, _ := settings["name"].(string)
 			for _, from := range named[name] {
 				if external := settings["external"] != nil; external == (from.Account != s.Account) {

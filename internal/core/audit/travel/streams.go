@@ -83,7 +83,7 @@ func (m *Map) AddStreams(streams []*Stream) {
 	for _, s := range streams {
 		account := Place{Account: s.Account}
 		if t := s.Config.SubjectTransform; t != nil {
-			r := transform(t.Source, t.Destination)
+			r := renaming.Transform(t.Source, t.Destination)
 			m.renameAtEntrance(s.Place, Transform, []renaming.Rename{r}, []subject.Pattern{r.From})
 		}
 		for _, text := range s.Config.Subjects {
@@ -95,11 +95,11 @@ func (m *Map) AddStreams(streams []*Stream) {
 			}
 		}
 		if r := s.Config.RePublish; r != nil {
-			m.link(hop{Rename: transform(r.Source, r.Destination), kind: Republish, from: s.Place, to: account})
+			m.link(hop{Rename: renaming.Transform(r.Source, r.Destination), kind: Republish, from: s.Place, to: account})
 		}
 		for _, c := range slice.Filter(s.Consumers, func(c inventory.Consumer) bool { return c.Deliver != "" }) {
 			for _, filter := range c.Filters { // those who subscribe to the deliver subject get the messages, as with a republish
-				m.link(hop{Rename: transform(filter, c.Deliver), kind: Republish, from: s.Place, to: account})
+				m.link(hop{Rename: renaming.Transform(filter, c.Deliver), kind: Republish, from: s.Place, to: account})
 			}
 		}
 	}
@@ -133,12 +133,6 @@ func (s *Stream) widen(other *Stream) {
 	s.Config = &c
 }
 
-// transform reads a subject transform, in which an empty source means every subject and an empty destination renames nothing.
-func transform(source, destination string) renaming.Rename {
-	from := inventory.Pattern(cmp.Or(source, ">"))
-	return renaming.New(from, cmp.Or(destination, string(from)))
-}
-
 // addSource adds a source or mirror. An external one may be any other stream of its name.
 func (m *Map) addSource(s *Stream, source *server.StreamSource) {
 	origins := []Place{{Account: s.Account, Stream: source.Name}}
@@ -156,7 +150,7 @@ func (m *Map) addSource(s *Stream, source *server.StreamSource) {
 	}
 	for _, from := range origins {
 		for _, t := range transforms {
-			m.link(hop{Rename: transform(t.Source, t.Destination), kind: Source, from: from, to: m.entrance(s.Place)})
+			m.link(hop{Rename: renaming.Transform(t.Source, t.Destination), kind: Source, from: from, to: m.entrance(s.Place)})
 		}
 	}
 }

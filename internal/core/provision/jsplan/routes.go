@@ -58,10 +58,20 @@ func markFormer(next resources.Config, former []resources.Config) {
 	next.Metadata()[FormerMark] = string(text)
 }
 
-// Origins returns the streams of its own account that a stream has as its mirror or as its sources.
-func Origins(stream resources.Config) (names []string) {
+// OriginSettings returns the settings of each source of a stream, and of its mirror.
+func OriginSettings(stream resources.Config) (all []map[string]any) {
 	sources, _ := stream["sources"].([]any)
 	for _, origin := range append(slices.Clip(sources), stream["mirror"]) {
+		if settings, isSet := origin.(map[string]any); isSet {
+			all = append(all, settings)
+		}
+	}
+	return all
+}
+
+// Origins returns the streams of its own account that a stream has as its mirror or as its sources.
+func Origins(stream resources.Config) (names []string) {
+	for _, origin := range OriginSettings(stream) {
 		if name := originName(origin); name != "" {
 			names = append(names, name)
 		}
