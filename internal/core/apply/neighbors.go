@@ -50,7 +50,7 @@ func Clashes(old, next Placed, others []Placed, deleted []string) (items []Item,
 	return items, nil
 }
 
-// leaves reports whether a run takes a stream that another policy declares out of its own policy, or deletes it.
+// leaves reports whether the run removes a stream from its policy, or deletes it. The claim is that of another policy which uses it.
 func leaves(stream claim, was, is footprint, next Placed, deleted []string) bool {
 	_, name := StoreName(stream.text)
 	isDeleted := slices.Contains(deleted, name) && slices.Contains(sorted.Values(next.Accounts), stream.account)

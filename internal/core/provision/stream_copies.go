@@ -3,7 +3,6 @@ package provision
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -99,8 +98,6 @@ func (p *planner) refuseBesideCopy(a *Action, stream string) {
 // mirrorPatience is how long a mirror may take for the last messages of its origin.
 const mirrorPatience = 30 * time.Second
 
-var errMirrorBehind = errors.New("it still lacks messages of its origin: run this again when it has caught up")
-
 // awaitMirror returns the last sequence of a mirror, when that has all that its origin holds now. One that ends earlier would never get
 // the rest.
 func (p *planner) awaitMirror(ctx context.Context, name, origin string) (last uint64, err error) {
@@ -119,7 +116,8 @@ func (p *planner) awaitMirror(ctx context.Context, name, origin string) (last ui
 		}
 		last = now.State.Last
 		if last < due {
-			return true, fmt.Errorf("it has message %d of %d: %w", last, due, errMirrorBehind)
+			return true, fmt.Errorf("the mirror has copied %s only up to sequence %d of %d, so it stays a mirror: run this again when it has caught up",
+				origin, last, due)
 		}
 		return false, nil
 	})

@@ -12,7 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// This file is about a new source or mirror. It goes through all that its origin has stored, as a consumer that acknowledges.
+// This file is about what copying does to the streams at both ends. A new source or mirror goes through all that its origin has stored,
+// as a consumer that acknowledges.
 
 func (b *backlog) ofArrivals() []apply.Item {
 	var found findings
@@ -58,7 +59,7 @@ func (b *backlog) dropped(found *findings) {
 
 const messageSize = "max_msg_size"
 
-// lowers reports whether a limit is lower in the copy than in its origin.
+// lowers reports whether a limit such as max_age is lower in the receiving stream than in the one that it copies.
 func (k link) lowers(limit string) bool {
 	return lowers(resources.Change{Old: k.from.Next()[limit], New: k.to.Next()[limit]})
 }
@@ -114,7 +115,7 @@ func (r route) brought(subjects []subject.Pattern) Amount {
 	return n
 }
 
-// arrivals counts the copies on some of its subjects that the stream gets in this run.
+// arrivals counts the already stored messages that new sources and mirrors will copy into the stream, under some of its subjects.
 func (b *backlog) arrivals(subjects []subject.Pattern) (n Amount) {
 	for _, r := range b.origins() {
 		if len(r.links) > 0 && r.links[0].begins() { // the others bring the same messages from further back

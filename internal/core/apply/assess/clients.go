@@ -99,7 +99,8 @@ func MayNarrow(had, has jwt.Permission) bool {
 	return len(has.Allow) > 0 && (len(had.Allow) == 0 || exceeds(had.Allow, has.Allow)) || exceeds(has.Deny, had.Deny)
 }
 
-// Subscriptions names the live subscriptions that end or lose messages to a new deny, and the clients that a limit stops. unseen is why some clients may be missing.
+// Subscriptions names the live subscriptions that end or lose messages to a new deny, and the clients that a limit stops. unseen is why
+// some clients may be missing.
 func Subscriptions(account string, clients []Client, unseen error) (items []apply.Item) {
 	if unseen != nil {
 		const text = "live subscriptions may end unnamed"

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// delivery is the way from a stream through one consumer to its readers, before and after a change.
+// delivery is one consumer of a stream, with the consume lines that name it before and after a change.
 type delivery struct {
 	name     string
 	consumer *Consumer // nil if it does not exist

@@ -115,14 +115,14 @@ func (g gain) hasNothingLeft() bool {
 	return c.Pending+c.Unacked == 0 && (g.ofHolders() || portion{subjects: g.Reach(), except: c.Config.Filters(), through: unbounded}.isEmpty())
 }
 
-// meeting is a way in which a line gains copies of a portion of a stream.
+// meeting is the messages of one stream that a consume line will get by one route, from that stream or from a copy.
 type meeting struct {
-	here   portion  // the part of that portion
+	here   portion  // those messages in the first stream
 	holder *backlog // where the copies are now
 	there  Amount   // how many it has of them
 }
 
-// meetings follows a portion of the stream to the copies that a line gains: those that its stream has, and those that arrive there.
+// meetings finds which messages of a portion a consume line will get. Its stream has them already, or a new source or mirror brings them.
 func (b *backlog) meetings(g gain, p portion) (all []meeting) {
 	for _, f := range slice.Filter(forks(b, g.on), func(f fork) bool { return f.one.hasCopied() }) {
 		gained := g.stored

@@ -25,8 +25,8 @@ func (s Rescoped) narrows() bool {
 	return s.Had != nil && (assess.MayNarrow(s.Had.Template.Sub, s.Has.Template.Sub) || assess.MayLockOut(s.Had.Template, s.Has.Template))
 }
 
-// Subscribers returns the clients of an account whose scope, given by its key, may take subscriptions away or lock them out. It leaves out the users in
-// revoked. With an error, it returns those that it has.
+// Subscribers returns the clients of an account whose scope, given by its key, may take subscriptions away or lock them out. It leaves
+// out the users in revoked. With an error, it returns those that it has.
 func Subscribers(ctx context.Context, links []*accounts.Link, account *jwt.AccountClaims, scopes map[string]Rescoped,
 	revoked map[string][]keydir.Issued) (clients []assess.Client, unseen error) {
 	if !slices.ContainsFunc(sorted.Values(scopes), Rescoped.narrows) {
