@@ -216,7 +216,11 @@ func (c *judgeCourt) judge(s *judgeStage, name string, step judgeStep, trial jud
 	for _, i := range plan.Items {
 		for _, claim := range i.claims(harms) {
 			s.counts["harms that a plan names"]++
-			most := claim.copies + len(trial.control.unwanted[i.Name])
+			most := claim.copies
+			if claim.kind == judgeDeleted { // it is no harm to lose an unwanted message, or one of two copies
+				gone := len(trial.control.kept[i.Name]) - len(trial.changed.kept[i.Name])
+				most = max(most, gone)
+			}
 			isOff := claim.exact && (claim.figure < claim.real || claim.figure > most)
 			switch {
 			case claim.real == 0:

@@ -85,7 +85,7 @@ type judgeTrial struct{ control, changed *judgeOutcome }
 func (t judgeTrial) harms() []judgeHarm {
 	deleted := t.deleted()
 	return slices.Concat(deleted, t.undelivered(deleted), t.repeated(), t.doubled(), t.unfed(), t.uncopied(), t.passedOver(), t.stopped(),
-		t.tapped(), t.unqueued())
+		t.tapped(), t.untapped(), t.unqueued())
 }
 
 func judgeCount[T any](items []T, fits func(T) bool) int { return len(slice.Filter(items, fits)) }
@@ -142,7 +142,9 @@ func (t judgeTrial) undelivered(deleted []judgeHarm) (found []judgeHarm) {
 	for _, d := range t.control.got {
 		harm := judgeHarm{kind: judgeStranded, what: d.in(d.consumer), names: []string{d.consumer}}
 		isHeir := func(other judgeDelivery) bool {
-			return other.number == d.number && t.changed.times(other.service, d.number) > t.control.times(other.service, d.number)
+			sameWay := func(c judgeDelivery) bool { return c.number == d.number && c.consumer == other.consumer }
+			takesJob := other.stream() == d.stream() && !slices.ContainsFunc(t.control.got, sameWay) // it may have a copy too
+			return other.number == d.number && (t.control.times(other.service, d.number) == 0 || takesJob)
 		}
 		switch {
 		case t.changed.times(d.service, d.number) > 0, t.changed.lockedOut(d), slices.Contains(t.changed.refused, d.number):
@@ -247,6 +249,20 @@ func (t judgeTrial) tapped() (found []judgeHarm) {
 		}
 		if judgeCount(t.changed.tapped, same) > usual && !slices.Contains(t.control.refused, number) {
 			found = append(found, harm)
+		}
+	}
+	return found
+}
+
+// untapped is about a subscriber that keeps its lines, and gets a new message less often than without the change.
+func (t judgeTrial) untapped() (found []judgeHarm) {
+	if !slices.Equal(t.control.policy.tapped(), t.changed.policy.tapped()) {
+		return nil
+	}
+	for _, number := range sorted.Set(t.control.tapped) {
+		same := func(n int) bool { return n == number }
+		if judgeCount(t.changed.tapped, same) < judgeCount(t.control.tapped, same) && !slices.Contains(t.changed.refused, number) {
+			found = append(found, judgeHarm{kind: judgeStarved, what: judgeMessage{number: number}.in(judgeTap), profile: judgeTap})
 		}
 	}
 	return found
