@@ -66,9 +66,12 @@ func (k link) lowers(limit string) bool {
 
 // wanted returns what the consumers of the stream select before the run, and after it. One that a client has yet to create does not count.
 func (b *backlog) wanted() (was, is []subject.Pattern) {
-	lines := Reach(b.after.all)
+	var lines subject.Table[string]
+	for _, line := range b.after.all {
+		lines.Add(line.Name, line.Reach()...)
+	}
 	for _, d := range b.deliveries {
-		givesWay := b.retention() == workQueue && len(d.is) == 0 && subject.AnyOverlap(d.filters(), lines) // the run deletes it for a line
+		givesWay := b.retention() == workQueue && len(d.is) == 0 && len(lines.Overlapping(d.filters()...)) > 0 // the run deletes it for a line
 		if d.consumer != nil {
 			was = append(was, d.consumer.Config.Filters()...)
 		}

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
@@ -40,9 +41,10 @@ type backlog struct {
 	contents
 	*ledger
 	before, after lineIndex
-	links         []link   // those that lead into it
-	copier        *backlog // a stream whose source or mirror reads it after the run, or nil
-	routes        []route  // see [backlog.origins]
+	links         []link      // those that lead into it
+	copier        *backlog    // a stream whose source or mirror reads it after the run, or nil
+	routes        []route     // see [backlog.origins]
+	wantsMore     func() bool // [backlog.gainsInterest], asked once
 	deliveries    []delivery
 	made          map[string]*Consumer            // each consumer by its name, and one of each line by the line's name
 	holders       map[string]map[string]*Consumer // see ofHolder
@@ -55,6 +57,7 @@ func newLedger(c *Change, asked *inquiry) *ledger {
 		b := &backlog{contents: newContents(s, asked), ledger: l, holders: map[string]map[string]*Consumer{}}
 		b.before = indexLines(c.Old, s.Place)
 		b.after = indexLines(c.Next, s.Place)
+		b.wantsMore = sync.OnceValue(b.gainsInterest)
 		b.readDeliveries()
 		l.streams = append(l.streams, b)
 		l.byPlace[s.Place] = b

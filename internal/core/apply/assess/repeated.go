@@ -23,7 +23,8 @@ func (b *backlog) repeated(d delivery) {
 		return
 	}
 	again.N = min(again.N, d.consumer.MostProcessed())
-	if !slices.ContainsFunc(heirs, func(g gain) bool { return g.on != b }) && b.arrivals(everything).N == 0 {
+	onlyStoredHere := !slices.ContainsFunc(heirs, func(g gain) bool { return g.on != b }) && b.arrivals(everything).N == 0
+	if onlyStoredHere {
 		again.N = min(again.N, b.processed(d.consumer.ConsumerInfo, had).N)
 	}
 	effect := b.ofLeaving(d)
@@ -31,6 +32,9 @@ func (b *backlog) repeated(d delivery) {
 		effect = apply.Note
 	}
 	first := heirs[0]
+	if at := slices.IndexFunc(heirs, func(g gain) bool { return g.on != b }); at >= 0 && b.retention() == workQueue {
+		first = heirs[at] // a copy keeps a processed job for good, and the queue only for a moment
+	}
 	d.group = first.Name
 	text := first.label(b) + " takes its place and gets %s again"
 	switch {
@@ -39,7 +43,7 @@ func (b *backlog) repeated(d delivery) {
 	case len(d.is) > 0 && d.isReadBy(first.Profile):
 		text = first.label(b) + " of the same profile gets %s again"
 	}
-	if first.on == b && b.retention() == workQueue && b.arrivals(everything).N == 0 {
+	if onlyStoredHere && b.retention() == workQueue {
 		b.found.count(d, b.inFlight(), again, processedMessage, text+untilCopied)
 		return
 	}

@@ -26,20 +26,24 @@ type subscription struct {
 func (l *ledger) subscriptions(v *Version, config func(*backlog) resources.Config) map[string][]subscription {
 	type outlet struct {
 		subscription
+		sent []subject.Pattern // the subjects under which subscribers get the messages
 		back []renaming.Rename // from a subscriber's subjects to those in the stream
 	}
 	var outlets subject.Table[*outlet]
 	for _, b := range slice.Filter(l.streams, func(b *backlog) bool { return config(b) != nil }) {
 		published := config(b).Patterns("subjects")
 		back := append(slice.Map(published, renaming.Unchanged), b.transforms()...)
-		outlets.Add(&outlet{subscription{on: b}, back}, subject.InAccount(b.Account, published...)...)
+		outlets.Add(&outlet{subscription{on: b}, published, back}, subject.InAccount(b.Account, published...)...)
 		if r := routesOf(config(b)).RePublish; r != nil {
 			rename := renaming.Transform(r.Source, r.Destination)
-			outlets.Add(&outlet{subscription{on: b, republished: true}, []renaming.Rename{rename.Reverse()}}, subject.InAccount(b.Account, rename.To)...)
+			o := &outlet{subscription{on: b, republished: true}, []subject.Pattern{rename.To}, []renaming.Rename{rename.Reverse()}}
+			outlets.Add(o, subject.InAccount(b.Account, rename.To)...)
 		}
 	}
 	byProfile := map[string][]subscription{}
-	for _, row := range v.sites() {
+	sites := v.sites()
+	denied := v.denies(sites)
+	for _, row := range sites {
 		isVague := v.AdminRow(row.profile.Name) != nil || contract.FoundProfile(v.Contract, row.profile.Name) != nil
 		if row.Op.Kind != contract.OpSubscribe || row.Deny || row.Builtin || isVague {
 			continue
@@ -47,7 +51,8 @@ func (l *ledger) subscriptions(v *Version, config func(*backlog) resources.Confi
 		at, subjects := row.ends(nil)
 		for _, o := range outlets.Overlapping(subject.InAccount(at.Account, subjects...)...) {
 			s := o.subscription
-			s.subjects = renamed(subjects, o.back)
+			isAllowed := func(p subject.Pattern) bool { return !subject.CoveredBy(p, denied[at]) }
+			s.subjects = renamed(slice.Filter(subject.Common(subjects, o.sent...), isAllowed), o.back)
 			byProfile[at.profile] = append(byProfile[at.profile], s)
 		}
 	}
@@ -109,8 +114,8 @@ func (m overlap) wasComplete() bool {
 	return m.one.was() && m.other.was() && !hasGrown
 }
 
-// wantsMore reports whether a stream that had interest retention begins to store, and so to republish, further subjects.
-func (b *backlog) wantsMore() bool {
+// gainsInterest reports whether a stream that had interest retention begins to store, and so to republish, further subjects.
+func (b *backlog) gainsInterest() bool {
 	if b.Actual["retention"] != interest || b.wasCopied {
 		return false
 	}

@@ -54,13 +54,24 @@ func (c Config) Filters() []subject.Pattern {
 
 // Uncovered returns the first of the patterns that matches a subject which no pattern in covers matches, or "".
 func Uncovered(patterns, covers []subject.Pattern) subject.Pattern {
+	near := func(subject.Pattern) []subject.Pattern { return covers }
+	if min(len(patterns), len(covers)) > fewPatterns {
+		var index subject.Table[subject.Pattern]
+		for _, cover := range covers {
+			index.Add(cover, cover)
+		}
+		near = func(p subject.Pattern) []subject.Pattern { return index.Overlapping(p) }
+	}
 	for _, p := range patterns {
-		if !subject.CoveredBy(p, covers) {
+		if !subject.CoveredBy(p, near(p)) {
 			return p
 		}
 	}
 	return ""
 }
+
+// fewPatterns is the length up to which two lists are compared faster pair by pair than with an index.
+const fewPatterns = 16
 
 // Declares returns the first declaration of a stream of a name, in any account, or nil.
 func (s *Space) Declares(stream string) *Stream {
