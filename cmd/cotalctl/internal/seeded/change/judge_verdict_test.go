@@ -186,7 +186,9 @@ func (t judgeTrial) repeated() (found []judgeHarm) {
 			}
 		}
 		forerunners := slice.Filter(t.changed.earlier, func(p judgeDelivery) bool {
-			takesOver := t.control.selects(p) && !t.changed.selects(p) && t.control.times(d.service, d.number) == 0
+			heir, _ := t.control.policy.service(d.service)
+			gains := !heir.reads(p.stream(), p.subject) && t.control.times(d.service, d.number) == 0
+			takesOver := t.control.selects(p) && !t.changed.selects(p) && gains
 			return p.number == d.number && (p.service == d.service || takesOver)
 		})
 		times := t.changed.times(d.service, d.number)
@@ -222,7 +224,7 @@ func (t judgeTrial) doubled() (found []judgeHarm) {
 		for _, stream := range sorted.Keys(looks[1]) {
 			for _, m := range looks[1][stream] {
 				known := slices.ContainsFunc(found, func(h judgeHarm) bool { return h.what == m.in(stream) })
-				if !known && looks[1].times(stream, m.number) > max(1, looks[0].times(stream, m.number)) {
+				if !known && looks[1].times(stream, m.number) > max(1, looks[0].times(stream, m.number), t.control.delivered(stream, m.number)) {
 					harm := judgeHarm{kind: judgeDoubled, what: m.in(stream), names: []string{stream}}
 					harm.needsConsent = m.number < t.changed.fresh
 					if !harm.needsConsent {
@@ -234,6 +236,15 @@ func (t judgeTrial) doubled() (found []judgeHarm) {
 		}
 	}
 	return found
+}
+
+// delivered says how often one consumer of a stream has got a message, at most. The stream may have deleted those copies since.
+func (o *judgeOutcome) delivered(stream string, number int) (most int) {
+	copies := slice.Filter(o.got, func(d judgeDelivery) bool { return d.number == number && d.stream() == stream })
+	for _, ofOne := range slice.Group(copies, func(d judgeDelivery) string { return d.consumer }) {
+		most = max(most, len(ofOne))
+	}
+	return most
 }
 
 // tapped is about a subscriber that gets a message more often than without the change. It has had each message when that was published.
