@@ -18,7 +18,7 @@ import (
 func (x *comparison) turnedAway(store *Store) (items []apply.Item) {
 	s := contents{Store: store}
 	policy := x.Next.Policy
-	for _, c := range s.Changes {
+	for _, c := range x.newSettings(store) {
 		var users []end
 		text := ""
 		switch on := c.New == true; {
@@ -30,9 +30,6 @@ func (x *comparison) turnedAway(store *Store) (items []apply.Item) {
 		case c.Field == "max_bytes" && lowers(c) && resources.Number(c.New) < smallStream && s.Next()["discard"] != "new":
 			text = fmt.Sprintf("keeps no message above %v bytes from now on", c.New)
 			users = append(x.feeding(s.Place), x.after.receiving(s.Place, everything)...)
-			for _, e := range slice.Filter(users, func(e end) bool { return e.profile == "" && e.Place != s.Place }) {
-				x.say(e.Place, false, "the larger messages of "+s.Label+" no longer reach ", "")
-			}
 		case s.fillsUp(c):
 			text = "with discard: new, it refuses new messages whenever it is at a limit"
 		case c.Field == "no_ack" && on:
@@ -50,6 +47,10 @@ func (x *comparison) turnedAway(store *Store) (items []apply.Item) {
 		if users == nil {
 			users = x.feeding(s.Place)
 		}
+		isLimit := strings.HasPrefix(c.Field, "max_") || strings.HasPrefix(c.Field, "discard")
+		for _, e := range slice.Filter(users, func(e end) bool { return isLimit && e.profile == "" && e.Place != s.Place }) {
+			x.say(e.Place, false, "the messages that "+s.Label+" does not keep no longer reach ", "")
+		}
 		item := s.item(false, c, text)
 		profiles := slice.Filter(sorted.Set(slice.Map(users, func(e end) string { return e.profile })), func(p string) bool { return p != "" })
 		if profiles != nil {
@@ -59,6 +60,19 @@ func (x *comparison) turnedAway(store *Store) (items []apply.Item) {
 		items = append(items, item)
 	}
 	return items
+}
+
+// newSettings returns the changes of a stream. One that has vanished and is created again is compared with its old declaration.
+func (x *comparison) newSettings(s *Store) []resources.Change {
+	if s.Actual != nil || x.Old == nil {
+		return s.Changes
+	}
+	was := x.Old.Shape.Declares(s.Stream)
+	is := x.Next.Shape.Declares(s.Stream)
+	if was == nil || is == nil {
+		return nil
+	}
+	return resources.Diff(was.Config, is.Config)
 }
 
 // feeding returns the senders whose messages a stream stores. A sender does not learn that a copy was refused, so for a stream with

@@ -214,7 +214,7 @@ func (l *ledger) readTwice() (items []apply.Item) {
 		for _, g := range l.heirs.byProfile[profile] {
 			met := slice.Filter(g.on.linesNear(profile, g.Reach()), func(other *gain) bool { return earlier[other] })
 			earlier[g] = true
-			if origin := g.doubledOrigin(); origin != nil {
+			if origin := g.on.doubledOrigin(g.Reach()); origin != nil && g.how != stays {
 				items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindProfile, Name: profile, Effect: apply.Note,
 					Text: "can get a message twice, because " + g.on.Label + " has two routes from " + origin.Label})
 			}
@@ -235,14 +235,11 @@ func (g gain) newlyOverlaps(other *gain) bool {
 	})
 }
 
-// doubledOrigin returns a stream whose messages a line begins to select, and that reach the line's stream by two routes. It may be nil.
-func (g gain) doubledOrigin() *backlog {
-	if g.how == stays {
-		return nil
-	}
-	for _, f := range forks(g.on, g.on) {
+// doubledOrigin returns a stream whose messages reach this one by two routes, under some of its subjects. It may be nil.
+func (b *backlog) doubledOrigin(subjects []subject.Pattern) *backlog {
+	for _, f := range forks(b, b) {
 		areTwo := !f.one.hasLinksOf(f.other) && f.one.carries() && f.other.carries()
-		if areTwo && f.shared(g.Reach(), g.Reach()) != nil {
+		if areTwo && f.shared(subjects, subjects) != nil {
 			return f.one.origin
 		}
 	}

@@ -54,7 +54,8 @@ func (b *backlog) strandedWaiting(d delivery, kept []subject.Pattern) {
 		b.found.count(d, b.inFlight(), lost, waitingMessage,
 			"the queue deletes %s if its copy acknowledges them just when they change hands; let the workers finish them first")
 	}
-	rest.Bound = rest.Bound || h.mayTake || kept != nil && c.Unacked > 0
+	hasHadCopies := b.doubledOrigin(d.filters()) != nil // of some that wait
+	rest.Bound = rest.Bound || h.mayTake || hasHadCopies || kept != nil && c.Unacked > 0
 	if kept == nil {
 		b.withoutLine(d, h, rest)
 	} else {
