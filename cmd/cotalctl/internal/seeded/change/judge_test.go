@@ -221,6 +221,10 @@ func (c *judgeCourt) judge(s *judgeStage, name string, step judgeStep, trial jud
 				gone := len(trial.control.kept[i.Name]) - len(trial.changed.kept[i.Name])
 				most = max(most, gone)
 			}
+			if claim.kind == judgeStranded { // nor to lose one that the service has had by another route
+				waited := func(d judgeDelivery) bool { return d.consumer == i.Name && d.number < trial.control.fresh }
+				most = max(most, judgeCount(trial.control.got, waited))
+			}
 			isOff := claim.exact && (claim.figure < claim.real || claim.figure > most)
 			switch {
 			case claim.real == 0:
