@@ -30,11 +30,10 @@ func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 			continue
 		}
 		name, next := a.Name, maps.Clone(a.Store.Actual)
+		next["metadata"] = maps.Clone(next.Metadata())
 		if republishes {
 			delete(next, contract.KeyRepublish)
-			next["metadata"] = maps.Clone(next.Metadata())
 			markRoutes(next)
-			jsplan.MarkFormer(a.Store.Actual, next)
 		}
 		if inTheWay {
 			kept := slices.DeleteFunc(held, func(s subject.Pattern) bool { return needed.Overlapping(s) != nil })
@@ -43,6 +42,7 @@ func (p *planner) releaseSubjects(declared map[string]resources.Config) {
 			}
 			next["subjects"] = slice.Map(kept, func(s subject.Pattern) any { return string(s) })
 		}
+		jsplan.MarkFormer(a.Store.Actual, next)
 		needs := []string{"STREAM.UPDATE." + name}
 		a.Action = Update
 		a.Store.Declared = next

@@ -49,21 +49,26 @@ func (k link) startsLate() bool { return k.kind == source && k.is && !k.hasCopie
 
 // readLinks finds the links in the settings that each stream had, has and gets.
 func (l *ledger) readLinks() {
-	var captured, captures subject.Table[*backlog]
+	var everCaptured, captured, captures subject.Table[*backlog]
 	for _, b := range l.streams {
+		for _, config := range b.pastSettings() {
+			everCaptured.Add(b, config.Patterns("subjects")...)
+		}
 		captured.Add(b, b.Actual.Patterns("subjects")...)
 		captures.Add(b, b.Next().Patterns("subjects")...)
 	}
 	for _, b := range l.streams {
-		for _, former := range jsplan.FormerRoutes(b.Actual) {
-			b.addLinks(former, &captured, func(k *link) { k.hasCopied = true })
+		for _, config := range b.pastSettings() {
+			b.addLinks(config, &everCaptured, func(k *link) { k.hasCopied = true })
 		}
-		b.addLinks(b.Actual, &captured, func(k *link) {
-			k.hasCopied = true
-			k.was = true
-		})
+		b.addLinks(b.Actual, &captured, func(k *link) { k.was = true })
 		b.addLinks(b.Next(), &captures, func(k *link) { k.is = !k.from.Deleted && !k.to.Deleted })
 	}
+}
+
+// pastSettings returns the former routes of the stream, and its settings before the run.
+func (b *backlog) pastSettings() []resources.Config {
+	return append(jsplan.FormerRoutes(b.Actual), b.Actual)
 }
 
 // addLinks marks the links of one configuration. captures has the streams by the subjects that they store at that time.
@@ -127,7 +132,7 @@ func selection(s *server.StreamSource) (selects []renaming.Rename) {
 
 // transforms returns the subject_transform that a stream had, has and gets. Each also renames the copies that arrive.
 func (b *backlog) transforms() (all []renaming.Rename) {
-	for _, config := range append(jsplan.FormerRoutes(b.Actual), b.Actual, b.Next()) {
+	for _, config := range append(b.pastSettings(), b.Next()) {
 		if config["subject_transform"] != nil {
 			t := routesOf(config).Transform
 			all = append(all, renaming.Transform(t.Source, t.Destination))

@@ -201,7 +201,11 @@ func (b *backlog) gained(d delivery) {
 			b.found.say(d, apply.Note, "it can lose messages of its new subjects until its client sets the filter"+b.letApplyDoIt(d))
 		}
 	}
-	if len(d.is) > 0 && d.consumer != nil && d.consumer.Left && len(d.was) == 0 {
+	if len(d.is) == 0 || d.consumer == nil {
+		return
+	}
+	b.found.count(d, apply.Note, b.arrivals(Reach(d.is)), storedMessage, "goes on with %s from a new source")
+	if d.consumer.Left && len(d.was) == 0 {
 		b.found.count(d, apply.Note, b.unread(d.consumer.ConsumerInfo, nil), waitingMessage, "has a line again, and goes on with %s")
 	}
 }

@@ -54,8 +54,7 @@ func (b *backlog) strandedWaiting(d delivery, kept []subject.Pattern) {
 		b.found.count(d, b.inFlight(), lost, waitingMessage,
 			"the queue deletes %s if its copy acknowledges them just when they change hands; let the workers finish them first")
 	}
-	hasHadCopies := b.doubledOrigin(d.filters()) != nil // of some that wait
-	rest.Bound = rest.Bound || h.mayTake || hasHadCopies || kept != nil && c.Unacked > 0
+	rest.Bound = rest.Bound || h.mayTake || kept != nil && c.Unacked > 0
 	if kept == nil {
 		b.withoutLine(d, h, rest)
 	} else {

@@ -47,6 +47,9 @@ func MarkFormer(actual, next resources.Config) {
 			lost[change.Field] = actual[change.Field]
 		}
 	}
+	if resources.Uncovered(actual.Patterns("subjects"), next.Patterns("subjects")) != "" { // another stream may have republished to them
+		lost["subjects"] = actual["subjects"]
+	}
 	if len(lost) == 0 {
 		return
 	}
