@@ -23,7 +23,8 @@ func (b *backlog) repeated(d delivery) {
 		return
 	}
 	again.N = min(again.N, d.consumer.MostProcessed())
-	onlyStoredHere := !slices.ContainsFunc(heirs, func(g gain) bool { return g.on != b }) && b.arrivals(everything).N == 0
+	elsewhere := slices.IndexFunc(heirs, func(g gain) bool { return g.on != b })
+	onlyStoredHere := elsewhere < 0 && b.arrivals(everything).N == 0
 	if onlyStoredHere {
 		again.N = min(again.N, b.processed(d.consumer.ConsumerInfo, had).N)
 	}
@@ -32,8 +33,8 @@ func (b *backlog) repeated(d delivery) {
 		effect = apply.Note
 	}
 	first := heirs[0]
-	if at := slices.IndexFunc(heirs, func(g gain) bool { return g.on != b }); at >= 0 && b.retention() == workQueue {
-		first = heirs[at] // a copy keeps a processed job for good, and the queue only for a moment
+	if elsewhere >= 0 && b.retention() == workQueue {
+		first = heirs[elsewhere] // a copy keeps a processed job for good, and the queue only for a moment
 	}
 	d.group = first.Name
 	text := first.label(b) + " takes its place and gets %s again"
@@ -214,7 +215,7 @@ func (l *ledger) readTwice() (items []apply.Item) {
 		for _, g := range l.heirs.byProfile[profile] {
 			met := slice.Filter(g.on.linesNear(profile, g.Reach()), func(other *gain) bool { return earlier[other] })
 			earlier[g] = true
-			if origin := g.on.doubledOrigin(g.Reach()); origin != nil && g.how != stays {
+			if origin := g.doubledOrigin(); origin != nil {
 				items = append(items, apply.Item{Mark: apply.Look, Kind: apply.KindProfile, Name: profile, Effect: apply.Note,
 					Text: "can get a message twice, because " + g.on.Label + " has two routes from " + origin.Label})
 			}
@@ -235,11 +236,14 @@ func (g gain) newlyOverlaps(other *gain) bool {
 	})
 }
 
-// doubledOrigin returns a stream whose messages reach this one by two routes, under some of its subjects. It may be nil.
-func (b *backlog) doubledOrigin(subjects []subject.Pattern) *backlog {
-	for _, f := range forks(b, b) {
+// doubledOrigin returns a stream whose messages a line begins to select, and that reach the line's stream by two routes. It may be nil.
+func (g gain) doubledOrigin() *backlog {
+	if g.how == stays {
+		return nil
+	}
+	for _, f := range forks(g.on, g.on) {
 		areTwo := !f.one.hasLinksOf(f.other) && f.one.carries() && f.other.carries()
-		if areTwo && f.shared(subjects, subjects) != nil {
+		if areTwo && f.shared(g.Reach(), g.Reach()) != nil {
 			return f.one.origin
 		}
 	}

@@ -70,7 +70,7 @@ func Uncovered(patterns, covers []subject.Pattern) subject.Pattern {
 	return ""
 }
 
-// fewPatterns is the length up to which two lists are compared faster pair by pair than with an index.
+// fewPatterns is the length up to which two lists are compared pair by pair. For longer ones, [Uncovered] builds an index.
 const fewPatterns = 16
 
 // Declares returns the first declaration of a stream of a name, in any account, or nil.

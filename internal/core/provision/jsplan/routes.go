@@ -8,7 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
-// FormerMark is the metadata key under which a stream of a policy lists the routes that it has had. The copies that those have made stay.
+// FormerMark is the metadata key under which a stream of a policy lists the routes and subjects that it has had. The copies
+// that came by those stay.
 const FormerMark = "cotalctl.former-routes"
 
 // mostFormer limits that list.
@@ -33,7 +34,7 @@ func FormerRoutes(stream resources.Config) (routes []resources.Config) {
 	return routes
 }
 
-// MarkFormer adds the routes that a stream loses to the metadata of its next configuration.
+// MarkFormer adds the routes and subjects that a stream loses to the metadata of its next configuration.
 func MarkFormer(actual, next resources.Config) {
 	lost := resources.Config{}
 	for _, change := range resources.Diff(Routes(actual), Routes(next)) {
