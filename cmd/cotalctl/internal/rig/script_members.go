@@ -60,9 +60,6 @@ func member(ts *testscript.TestScript, neg bool, files []string) {
 func startMember(ts *testscript.TestScript, t testing.TB, file string) *natstest.Server {
 	opts, err := server.ProcessConfigFile(ts.MkAbs(file))
 	ts.Check(err)
-	for _, port := range []int{opts.Port, opts.Cluster.Port, opts.Gateway.Port} {
-		natstest.AwaitFree(t, port)
-	}
 	s := natstest.Run(t, opts)
 	ts.Defer(s.Stop) // before the script's folder, which has the store, is removed
 	return s

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
 )
 
 const (
@@ -43,7 +45,7 @@ func (p *portPool) take(t testing.TB, n int) []int {
 		}
 		port := p.fresh[0]
 		p.fresh = p.fresh[1:]
-		if isFree(port) { // another program may use it
+		if isFree(t, port) {
 			ports = append(ports, port)
 		}
 	}
@@ -77,19 +79,39 @@ func (p *portPool) refill() bool {
 	return false
 }
 
-// AwaitFree returns when the port of a stopped server can be used again. A child that another test is just starting has copies of this
-// process's sockets, until it has loaded its program.
-func AwaitFree(t testing.TB, port int) {
+// awaitPorts returns when a server can listen on the fixed ports of its options.
+func awaitPorts(t testing.TB, o *server.Options) {
 	t.Helper()
-	Until(t, "the port of the stopped server to be free", func() bool { return isFree(port) })
+	for _, port := range []int{o.Port, o.HTTPPort, o.HTTPSPort, o.Cluster.Port, o.Gateway.Port, o.LeafNode.Port, o.Websocket.Port, o.MQTT.Port} {
+		if port > 0 {
+			awaitClosed(t, port)
+		}
+	}
 }
 
-func isFree(port int) bool {
+// awaitClosed returns when the last copy of a listener is closed. A child that another test is just starting has copies of this process's
+// sockets, until it has loaded its program. The check is a connection, because such a child could also copy a listener of the check.
+func awaitClosed(t testing.TB, port int) {
+	t.Helper()
+	Until(t, fmt.Sprintf("the last listener on port %d to close", port), func() bool {
+		conn, err := net.Dial("tcp", loopback(port))
+		if err == nil {
+			conn.Close()
+		}
+		return err != nil
+	})
+}
+
+// isFree reports whether no other program listens on a port.
+func isFree(t testing.TB, port int) bool {
+	t.Helper()
 	l, err := net.Listen("tcp", loopback(port))
-	if err == nil {
-		l.Close()
+	if err != nil {
+		return false
 	}
-	return err == nil
+	l.Close()
+	awaitClosed(t, port)
+	return true
 }
 
 func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }

@@ -62,6 +62,7 @@ func launch(t testing.TB, opts *server.Options) *Server {
 	s.SetLogger(warnings{log}, false, false)
 	s.ConfigureLogger() // replaces that logger only by a log file
 	showOnFailure(t, s.Name(), log.String)
+	awaitPorts(t, asked)
 	startLimited(s.Server, opts)
 	if !s.ReadyForConnections(Patience) {
 		s.Stop()

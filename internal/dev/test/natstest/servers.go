@@ -119,7 +119,6 @@ func (s *Servers) Start(i int) {
 		s.Processes[i].Restart()
 		return
 	}
-	AwaitFree(s.t, at.Port)
 	s.Embedded[i] = s.embed(at, config)
 }
 

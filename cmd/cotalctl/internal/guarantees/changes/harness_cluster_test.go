@@ -75,7 +75,6 @@ func (all members) start(s *site) {
 	for _, m := range all {
 		options := natstest.Must(server.ProcessConfigFile(m.folder + "/nats.conf"))(s)
 		options.NoLog = true
-		natstest.AwaitFree(s, options.Port)
 		m.Server = natstest.Run(s, options)
 		if m == s.first {
 			s.server = m.Server.Server

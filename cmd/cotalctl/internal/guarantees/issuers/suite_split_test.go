@@ -35,7 +35,6 @@ func (s *site) only(side []*node) {
 	}
 	for _, n := range side {
 		if !n.Running() {
-			natstest.AwaitFree(s.t, n.place.Port)
 			n.Server = natstest.Run(s.t, s.optionsOf(n))
 		}
 	}

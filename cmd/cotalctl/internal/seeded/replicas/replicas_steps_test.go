@@ -150,7 +150,6 @@ func (w *world) restart(stream string) {
 	if w.draw.IntN(2) == 0 {
 		purge()(w, stream)
 	}
-	natstest.AwaitFree(w, options.Port)
 	w.servers[i] = natstest.Run(w, options)
 }
 
