@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
 
@@ -15,7 +16,9 @@ const keyEnd = "last_seq"
 // MarkEnd completes what [MarkFormer] has noted of a mirror that ends.
 func MarkEnd(next resources.Config, last uint64) {
 	former := FormerRoutes(next)
-	former[len(former)-1][keyEnd] = last
+	for _, entry := range slice.Filter(former, func(entry resources.Config) bool { return entry["mirror"] != nil }) {
+		entry[keyEnd] = last
+	}
 	markFormer(next, former)
 }
 
