@@ -3,6 +3,7 @@ package renaming
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -73,6 +74,11 @@ func sameTokens(p subject.Pattern) (pairs [][2]int) {
 		}
 	}
 	return pairs
+}
+
+// Equals reports whether two renames are the same setting.
+func (r Rename) Equals(other Rename) bool {
+	return r.From == other.From && r.To == other.To && slices.Equal(r.tokens, other.tokens)
 }
 
 // Reverse returns the Rename that leads from To back to From.

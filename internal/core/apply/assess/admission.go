@@ -64,15 +64,15 @@ func (x *comparison) turnedAway(store *Store) (items []apply.Item) {
 
 // newSettings returns the changes of a stream. One that has vanished and is created again is compared with its old declaration.
 func (x *comparison) newSettings(s *Store) []resources.Change {
-	if s.Actual != nil || x.Old == nil {
+	isCreated := s.Actual == nil && s.Declared != nil
+	if !isCreated || x.Old == nil {
 		return s.Changes
 	}
-	was := x.Old.Shape.Declares(s.Stream)
-	is := x.Next.Shape.Declares(s.Stream)
-	if was == nil || is == nil {
+	was := x.Old.configAt(s.Place)
+	if was == nil {
 		return nil
 	}
-	return resources.Diff(was.Config, is.Config)
+	return resources.Diff(was, x.Next.configAt(s.Place))
 }
 
 // feeding returns the senders whose messages a stream stores. A sender does not learn that a copy was refused, so for a stream with

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
@@ -18,6 +19,7 @@ import (
 func (b *backlog) ofArrivals() []apply.Item {
 	var found findings
 	b.doubled(&found)
+	b.mayBeDoubled(&found)
 	b.crowdedOut(&found)
 	for _, k := range b.links {
 		b.leftOut(&found, k)
@@ -34,8 +36,13 @@ func (b *backlog) ofArrivals() []apply.Item {
 // leftOut is about the messages of its origin that a source does not bring.
 func (b *backlog) leftOut(found *findings, k link) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
-	if k.startsLate() && k.from.Messages > 0 && k.from.Oldest.Before(b.Newest) {
-		say("copies from " + k.from.Label + " only what is newer than its own last message, because it has removed messages itself")
+	if k.mayStartLate() && k.from.Messages > 0 && k.from.Oldest.Before(b.Newest) {
+		text := "copies from " + k.from.Label + " only what is newer than its own last message, "
+		if k.startsLate() {
+			say(text + "because it has removed messages itself")
+		} else {
+			say(text + "if it has removed all its earlier copies from there")
+		}
 	}
 	isNews := !k.was || b.Alters(messageSize) || k.from.Alters(messageSize)
 	if k.is && k.kind == source && isNews && k.lowers(messageSize) {
@@ -97,7 +104,7 @@ func (b *backlog) unqueued(found *findings) {
 	if !b.wasCopied {
 		kept = everything
 	}
-	if len(b.links) == 0 && b.transforms() == nil {
+	if len(b.links) == 0 && b.transforms == nil {
 		kept = subject.Common(kept, b.Next().Patterns("subjects")...)
 	}
 	if resources.Uncovered(kept, keeps) != "" {
@@ -167,6 +174,20 @@ func (b *backlog) doubled(found *findings) {
 	if ofNew != "" {
 		found.say(cause, apply.Note, "new messages of "+ofNew+" reach it twice")
 	}
+}
+
+// mayBeDoubled is about the copies that arrive where the former routes are not all known.
+func (b *backlog) mayBeDoubled(found *findings) {
+	n := Amount{N: min(b.Messages, b.arrivals(everything).N), Bound: true}
+	if n.N == 0 {
+		return
+	}
+	at := slices.IndexFunc(b.origins(), func(r route) bool { return jsplan.ForgetsRoutes(r.origin.Actual) })
+	if at < 0 {
+		return
+	}
+	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
+	found.count(cause, apply.Deletes, n, "message", "may get %s a second time: not all former routes of "+b.origins()[at].origin.Label+" are known")
 }
 
 // crowdedOut is about the messages that a stream deletes to make room for the copies.

@@ -371,6 +371,7 @@ func TestForerunners(t *testing.T) {
 func TestContractInPlaceOfAPolicy(t *testing.T) {
 	policy := changeOf(t, "streams: {LOG_main: {subjects: tiny.main.log.>}}\nprofiles: {feed: {publish: tiny.main.log.>}}").Old
 	change := seen{observed(counts{"tiny.main.log.bob.news": 10}, durable{name: "former", done: 10})}.of(assess.Between(policy, tiny(t, nil)))
-	want := lines{"deletes LOG_main/former: index takes its place and gets up to 10 processed messages again; to keep the position, keep the name"}
+	want := lines{"deletes LOG_main/former: index takes its place and gets up to 10 processed messages again, together with log_{user}; " +
+		"to keep the position, keep the name"}
 	want.check(t, slice.Filter(harms(change), apply.Item.NeedsForce))
 }

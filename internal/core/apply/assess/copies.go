@@ -23,6 +23,7 @@ type link struct {
 
 	hasCopied bool // it exists, or did in an earlier version
 	was, is   bool // it exists before the run, and after it
+	returns   bool // it is a source that the stream had, lost and gets again
 }
 
 type linkKind int
@@ -33,19 +34,25 @@ const (
 	republish                 // as a source, but only for the messages that are stored while it exists
 )
 
-func (k link) equals(other link) bool {
+// joinsAs reports whether two links differ at most in their subjects.
+func (k link) joinsAs(other link) bool {
 	return k.from == other.from && k.to == other.to && k.kind == other.kind
 }
+
+func (k link) equals(other link) bool {
+	isOtherHalf := k.returns && other.returns && k.is != other.is // see withReturns
+	return k.joinsAs(other) && !isOtherHalf && slices.EqualFunc(k.selects, other.selects, renaming.Rename.Equals)
+}
+
+// excludes reports whether two links are settings of one republish. A stream has one at a time, so no message takes both.
+func (k link) excludes(other link) bool { return k.kind == republish && k.joinsAs(other) }
 
 // begins reports whether the link goes through the stored messages of its origin in this run.
 func (k link) begins() bool {
 	passesOverAll := k.startsLate() && k.from.Newest.Before(k.to.Newest)
-	return k.is && !k.was && k.kind != republish && !passesOverAll
+	hasMissedNone := k.returns && k.hasCopied && k.from.asBefore()
+	return k.is && !k.was && k.kind != republish && !passesOverAll && !hasMissedNone
 }
-
-// startsLate reports whether the link is a new source that leaves out what is older than the last message of its stream. A server does
-// that once a stream has removed its first message.
-func (k link) startsLate() bool { return k.kind == source && k.is && !k.hasCopied && k.to.First > 1 }
 
 // readLinks finds the links in the settings that each stream had, has and gets.
 func (l *ledger) readLinks() {
@@ -64,6 +71,29 @@ func (l *ledger) readLinks() {
 		b.addLinks(b.Actual, &captured, func(k *link) { k.was = true })
 		b.addLinks(b.Next(), &captures, func(k *link) { k.is = !k.from.Deleted && !k.to.Deleted })
 	}
+	for _, b := range l.streams {
+		b.links = withFormerJoined(withReturns(b.links))
+	}
+}
+
+// withFormerJoined makes one link of the former ones that differ only in their subjects, so that a long past adds few routes.
+func withFormerJoined(links []link) (joined []link) {
+	isFormer := func(k link) bool { return k.hasCopied && !k.was && !k.is }
+	spelledOut := func(k link) []renaming.Rename {
+		if k.selects == nil {
+			return []renaming.Rename{renaming.Unchanged(">")}
+		}
+		return k.selects
+	}
+	for _, k := range links {
+		at := slices.IndexFunc(joined, func(other link) bool { return isFormer(k) && isFormer(other) && k.joinsAs(other) })
+		if at < 0 {
+			joined = append(joined, k)
+		} else {
+			joined[at].selects = slices.Concat(spelledOut(joined[at]), spelledOut(k))
+		}
+	}
+	return joined
 }
 
 // pastSettings returns the former routes of the stream, and its settings before the run.
@@ -130,8 +160,8 @@ func selection(s *server.StreamSource) (selects []renaming.Rename) {
 	return selects
 }
 
-// transforms returns the subject_transform that a stream had, has and gets. Each also renames the copies that arrive.
-func (b *backlog) transforms() (all []renaming.Rename) {
+// readTransforms returns the subject_transform that a stream had, has and gets. Each also renames the copies that arrive.
+func (b *backlog) readTransforms() (all []renaming.Rename) {
 	for _, config := range append(b.pastSettings(), b.Next()) {
 		if config["subject_transform"] != nil {
 			t := routesOf(config).Transform
@@ -158,8 +188,19 @@ type route struct {
 	links  []link
 }
 
-// mostRoutes limits the routes from one origin that are followed. Their number can grow exponentially, and two show that copies meet.
+// mostRoutes limits the routes of one kind that are followed. Their number can grow exponentially, and two show that copies meet.
 const mostRoutes = 4
+
+// routeKind keeps the routes that exist or have existed from crowding out one that the run opens.
+type routeKind struct {
+	origin                *backlog
+	hasCopied, is, brings bool
+}
+
+func (r route) kind() routeKind {
+	_, _, brings := r.brings()
+	return routeKind{r.origin, r.hasCopied(), r.is(), brings}
+}
 
 // origins returns the routes that lead to the stream. One can pass a stream twice, if a new link leads back the way of a former one.
 func (b *backlog) origins() []route {
@@ -167,15 +208,16 @@ func (b *backlog) origins() []route {
 		return b.routes
 	}
 	b.routes = []route{{origin: b}}
-	reached := map[*backlog]int{b: 1}
+	reached := map[routeKind]int{b.routes[0].kind(): 1}
 	for i := 0; i < len(b.routes); i++ {
 		rest := b.routes[i]
 		for _, k := range rest.origin.links {
 			loops := slices.ContainsFunc(rest.links, k.equals)
 			isIgnored := k.kind == source && len(rest.links) > 0 && rest.links[0].kind == republish && rest.links[0].to.RefusesSourced()
-			if reached[k.from] < mostRoutes && !loops && !isIgnored {
-				reached[k.from]++
-				b.routes = append(b.routes, route{k.from, slices.Concat([]link{k}, rest.links)})
+			longer := route{k.from, slices.Concat([]link{k}, rest.links)}
+			if kind := longer.kind(); reached[kind] < mostRoutes && !loops && !isIgnored {
+				reached[kind]++
+				b.routes = append(b.routes, longer)
 			}
 		}
 	}
@@ -204,7 +246,7 @@ func (r route) keepsSequences() bool {
 
 // keepsSubjects reports whether every message takes the route, and keeps its subject.
 func (r route) keepsSubjects() bool {
-	return r.all(func(k link) bool { return k.selects == nil && k.to.transforms() == nil })
+	return r.all(func(k link) bool { return k.selects == nil && k.to.transforms == nil })
 }
 
 // brings splits a route that brings stored messages in this run. Those are now in the stream at the end of head.
@@ -224,7 +266,7 @@ func (r route) forward(subjects []subject.Pattern) []subject.Pattern {
 		if k.selects != nil {
 			subjects = renamed(subjects, k.selects)
 		}
-		subjects = slice.AppendNew(renamed(subjects, k.to.transforms()), subjects...)
+		subjects = slice.AppendNew(renamed(subjects, k.to.transforms), subjects...)
 	}
 	return subjects
 }
@@ -232,7 +274,7 @@ func (r route) forward(subjects []subject.Pattern) []subject.Pattern {
 // backward is the reverse of forward.
 func (r route) backward(subjects []subject.Pattern) []subject.Pattern {
 	for _, k := range slices.Backward(r.links) {
-		subjects = slice.AppendNew(renamed(subjects, slice.Map(k.to.transforms(), renaming.Rename.Reverse)), subjects...)
+		subjects = slice.AppendNew(renamed(subjects, slice.Map(k.to.transforms, renaming.Rename.Reverse)), subjects...)
 		if k.selects != nil {
 			subjects = renamed(subjects, slice.Map(k.selects, renaming.Rename.Reverse))
 		}
@@ -249,7 +291,8 @@ func forks(one, other *backlog) (all []fork) {
 	byOrigin := slice.Group(other.origins(), func(r route) *backlog { return r.origin })
 	for _, a := range one.origins() {
 		for _, b := range byOrigin[a.origin] {
-			together := len(a.links) > 0 && len(b.links) > 0 && a.links[0].equals(b.links[0])
+			bothLeave := len(a.links) > 0 && len(b.links) > 0
+			together := bothLeave && (a.links[0].equals(b.links[0]) || a.links[0].excludes(b.links[0]))
 			if !together || a.links[0].begins() && !a.links[0].hasCopied {
 				all = append(all, fork{a, b})
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/nats/renaming"
 )
 
 // This file begins the one question about stored messages: who had a message, who was owed it, and who gets it now?
@@ -41,8 +42,9 @@ type backlog struct {
 	contents
 	*ledger
 	before, after lineIndex
-	links         []link      // those that lead into it
-	copier        *backlog    // a stream whose source or mirror reads it after the run, or nil
+	links         []link   // those that lead into it
+	copier        *backlog // a stream whose source or mirror reads it after the run, or nil
+	transforms    []renaming.Rename
 	routes        []route     // see [backlog.origins]
 	wantsMore     func() bool // [backlog.gainsInterest], asked once
 	deliveries    []delivery
@@ -58,6 +60,7 @@ func newLedger(c *Change, asked *inquiry) *ledger {
 		b.before = indexLines(c.Old, s.Place)
 		b.after = indexLines(c.Next, s.Place)
 		b.wantsMore = sync.OnceValue(b.gainsInterest)
+		b.transforms = b.readTransforms()
 		b.readDeliveries()
 		l.streams = append(l.streams, b)
 		l.byPlace[s.Place] = b

@@ -228,3 +228,30 @@ func TestCopies(t *testing.T) {
 			lines{"note A: stops copying from S at the first message that is above its max_msg_size"}},
 	})
 }
+
+// TestLongPast has streams with more routes than a short history gives them.
+func TestLongPast(t *testing.T) {
+	// A has ten messages and a mark of former routes, and so has each of its sources.
+	marked := func(mark string) func(*assess.Change) {
+		return func(c *assess.Change) {
+			for _, s := range c.Stores {
+				fill(s.Store, ten)
+				c.Answers[assess.Question{Place: s.Place, About: assess.Counts}] = assess.Answer{Counts: ten}
+			}
+			c.Stores[0].Actual["metadata"] = map[string]any{jsplan.FormerMark: mark}
+		}
+	}
+	const (
+		profiles = "}\nprofiles: {feed: {publish: s.>}}\n"
+		gains    = "streams: {S: {subjects: s.>}, A: {subjects: a«|, sources: S»}" + profiles
+		crowded  = "streams: {S: {subjects: s.>}, B: {mirror: S}, C: {mirror: S}, D: {mirror: S}, E: {mirror: S}, F: {mirror: S}, " +
+			"A: {sources: [B, C, D, E«|, F»]}" + profiles
+	)
+	runCases(t, harms, []policyCase{
+		{"all routes are known", gains, seen{observed(ten), marked(`[{"sources":[{"name":"X"}]}]`)}, nil},
+		{"some are not", gains, seen{observed(ten), marked(`[{"incomplete":true}]`)},
+			lines{"deletes A: may get up to 10 messages a second time: not all former routes of A are known"}},
+		{"a fifth route from one origin", crowded, seen{observed(ten), marked(`[]`)}, lines{
+			"deletes A: gets up to 10 messages a second time: the messages of S reach it twice", "note A: new messages of S reach it twice"}},
+	})
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
+	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -28,10 +29,7 @@ func (b *backlog) repeated(d delivery) {
 	if onlyStoredHere {
 		again.N = min(again.N, b.processed(d.consumer.ConsumerInfo, had).N)
 	}
-	effect := b.ofLeaving(d)
-	if !slices.ContainsFunc(heirs, func(g gain) bool { return !b.startsAsDocumented(g, d) }) {
-		effect = apply.Note
-	}
+	effect := b.ofRepeat(d, heirs)
 	first := heirs[0]
 	if elsewhere >= 0 && b.retention() == workQueue {
 		first = heirs[elsewhere] // a copy keeps a processed job for good, and the queue only for a moment
@@ -44,11 +42,28 @@ func (b *backlog) repeated(d delivery) {
 	case len(d.is) > 0 && d.isReadBy(first.Profile):
 		text = first.label(b) + " of the same profile gets %s again"
 	}
+	labels := slice.Map(heirs, func(g gain) string { return g.label(b) })
+	others := slices.DeleteFunc(sorted.Set(labels), func(label string) bool { return label == first.label(b) })
+	if len(others) > 0 {
+		text += ", together with " + textfmt.Some(others, mostNames)
+	}
 	if onlyStoredHere && b.retention() == workQueue {
 		b.found.count(d, b.inFlight(), again, processedMessage, text+untilCopied)
 		return
 	}
 	b.found.count(d, effect, again, processedMessage, text+b.toAvoid(d, first))
+}
+
+// ofRepeat is the effect of what some heirs get again. A revert only restores the old state if the consumer has read nothing since the
+// change, and no source copies messages anew.
+func (b *backlog) ofRepeat(d delivery, heirs []gain) apply.Effect {
+	if !slices.ContainsFunc(heirs, func(g gain) bool { return !b.startsAsDocumented(g, d) }) {
+		return apply.Note
+	}
+	c := d.consumer.ConsumerInfo
+	getsCopies := slices.ContainsFunc(heirs, func(g gain) bool { return g.on.arrivals(g.Reach()).N > 0 })
+	restores := b.restores(c, false) && b.idle(c) && !getsCopies
+	return harmIf(b.isUsed(d) && !restores)
 }
 
 // interrupted is about the messages that a worker may be processing, and that an heir gets too.
@@ -90,11 +105,13 @@ func (b *backlog) heirsOf(d delivery, had portion, count func(gain, portion) Amo
 }
 
 // startsAsDocumented reports whether a line is new, and begins with what its stream holds. The manual says that it does, so that needs no
-// consent. It does if the line only has another name for the consumer.
+// consent. It does if the line only has another name for the consumer, or if its after names no consumer.
 func (b *backlog) startsAsDocumented(g gain, d delivery) bool {
 	renames := g.on == b && (len(d.is) == 0 && b.isMeant(g, d, nil) || g.Profile == "")
 	isNew := g.how == begins || g.how == resumes && !g.consumer.Left
-	return isNew && !renames && g.on.arrivals(g.Reach()).N == 0
+	forerunner, _ := g.on.forerunner(g.Line)
+	missesStart := g.how == begins && g.After != "" && forerunner == nil
+	return isNew && !renames && !missesStart && g.on.arrivals(g.Reach()).N == 0
 }
 
 // getsAgain counts the messages of a portion that a consumer has processed, and that a line gains.

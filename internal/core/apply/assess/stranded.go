@@ -136,9 +136,11 @@ func (b *backlog) moves(line Line) bool {
 
 // ofLeaving is the effect of giving up the position of a consumer.
 func (b *backlog) ofLeaving(d delivery) apply.Effect {
-	used := d.consumer.Ours || b.before.used[d.name] // otherwise the line may only have protected another program's durable
-	return harmIf(used && !b.restores(d.consumer.ConsumerInfo, false))
+	return harmIf(b.isUsed(d) && !b.restores(d.consumer.ConsumerInfo, false))
 }
+
+// isUsed is false if the line of a consumer may only have protected another program's durable.
+func (b *backlog) isUsed(d delivery) bool { return d.consumer.Ours || b.before.used[d.name] }
 
 // handOver finds the heirs of the messages after a position, on the subjects that a delivery does not keep. A line that has read the
 // stream beside it, and does not change, has other work.

@@ -32,7 +32,7 @@ func (l *ledger) subscriptions(v *Version, config func(*backlog) resources.Confi
 	var outlets subject.Table[*outlet]
 	for _, b := range slice.Filter(l.streams, func(b *backlog) bool { return config(b) != nil }) {
 		published := config(b).Patterns("subjects")
-		back := append(slice.Map(published, renaming.Unchanged), b.transforms()...)
+		back := append(slice.Map(published, renaming.Unchanged), b.transforms...)
 		outlets.Add(&outlet{subscription{on: b}, published, back}, subject.InAccount(b.Account, published...)...)
 		if r := routesOf(config(b)).RePublish; r != nil {
 			rename := renaming.Transform(r.Source, r.Destination)

@@ -82,6 +82,16 @@ func (v *Version) recognize(stream travel.Place, consumer string) []resources.Co
 	return v.Shape.Recognize(stream.Account, stream.Stream, consumer)
 }
 
+// configAt returns the declared configuration of a stream, or nil.
+func (v *Version) configAt(at travel.Place) resources.Config {
+	for _, st := range v.Shape.Streams {
+		if st.Name == at.Stream && v.account(st.Account) == at.Account {
+			return st.Config
+		}
+	}
+	return nil
+}
+
 // Places returns where the declared stores are, by id.
 func (v *Version) Places() map[string]travel.Place {
 	places := map[string]travel.Place{}
