@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 )
 
 // This file draws the policies of TestJudge: those of TestChangeFlow in one account, with copies, routes and limits.
@@ -23,11 +25,17 @@ const judgeTap = "tap"
 func (p flowPolicy) tapped() []string {
 	subjects := []string{judgeWriter.Publish}
 	for _, s := range p.Streams {
-		if _, dest, republishes := strings.Cut(s.Settings["republish"], `dest: "`); republishes {
-			subjects = append(subjects, strings.Split(dest, ".")[0]+".*")
+		if prefix := s.republishPrefix(); prefix != "" {
+			subjects = append(subjects, prefix+".*")
 		}
 	}
 	return subjects
+}
+
+// republishPrefix returns the first token of the subjects on which a stream republishes, or "".
+func (s changeStore) republishPrefix() string {
+	_, dest, _ := strings.Cut(s.Settings["republish"], `dest: "`)
+	return strings.Split(dest, ".")[0]
 }
 
 // judgeCopies change which stream holds whose messages, and where a service reads them.
@@ -46,6 +54,10 @@ var judgeCopies = []flowEditKind{
 	{"change republish", 50, (*flowEdit).republish},
 	{"republish a new source", 15, func(e *flowEdit) { e.addSource(); e.republish() }},
 	{judgeRepublishes, 100, (*flowEdit).republishInstead},
+	{"a source in the place of republishing", 100, (*flowEdit).sourceInstead},
+	{"a source in the place of republishing", 100, (*flowEdit).sourceInstead},
+	{"republish on other subjects", 100, (*flowEdit).republishElsewhere},
+	{"republish fewer or more subjects", 100, (*flowEdit).resizeRepublish},
 	{"change subject_transform", 30, (*flowEdit).transform},
 }
 
@@ -78,6 +90,9 @@ func (d *flowDice) judgeFirst() flowPolicy {
 		}
 		if !p.valid() {
 			continue
+		}
+		if d.chance(15) { // several edits need a stream that republishes
+			_, p = d.nextPolicy(p, []flowEditKind{{"republish", 100, (*flowEdit).republish}})
 		}
 		for range changePick(d.changeDice, 0, 1, 1, 2, 2) {
 			_, p = d.nextPolicy(p, judgeCopies)
@@ -242,6 +257,54 @@ func (e *flowEdit) republishInstead() {
 	e.Streams[at].Settings["republish"] = fmt.Sprintf(judgeRoute, prefix)
 	e.stream.setSources()
 	e.stream.Subjects = append(e.stream.Subjects, e.republished(e.Streams[at], prefix)...)
+}
+
+// feed returns the stream that stores what the stream of the edit republishes, or nil.
+func (e *flowEdit) feed() *changeStore {
+	prefix := e.stream.republishPrefix()
+	at := slices.IndexFunc(e.Streams, func(s changeStore) bool { return prefix != "" && changeOverlap(s.Subjects, []string{prefix + ".*"}) })
+	if at < 0 {
+		return nil
+	}
+	return &e.Streams[at]
+}
+
+// sourceInstead ends the republishing of the stream, and makes it a source of its feed.
+func (e *flowEdit) sourceInstead() {
+	if feed := e.feed(); feed != nil {
+		delete(e.stream.Settings, "republish")
+		feed.setSources(append(feed.origins(), e.stream.Name)...)
+	}
+}
+
+// republishElsewhere gives the republished subjects another first token, also in the feed and in the filters of its readers.
+func (e *flowEdit) republishElsewhere() {
+	if e.feed() == nil {
+		return
+	}
+	rename := strings.NewReplacer(e.stream.republishPrefix()+".", e.dice.name("r")+".").Replace
+	e.feed().Subjects = slice.Map(e.feed().Subjects, rename)
+	e.stream.Settings["republish"] = rename(e.stream.Settings["republish"])
+	for _, s := range e.Services {
+		for i, l := range s.Lines {
+			s.Lines[i].Filters = slice.Map(l.Filters, rename)
+		}
+	}
+}
+
+// resizeRepublish lets the stream republish one subject in the place of all, or all in the place of one.
+func (e *flowEdit) resizeRepublish() {
+	prefix := e.stream.republishPrefix()
+	all := fmt.Sprintf(judgeRoute, prefix)
+	subjects := e.republished(*e.stream, prefix)
+	switch {
+	case prefix == "" || len(subjects) == 0:
+	case e.stream.Settings["republish"] == all:
+		one := changePick(e.dice.changeDice, subjects...)
+		e.stream.Settings["republish"] = fmt.Sprintf(`{src: t%s, dest: "%s"}`, strings.TrimPrefix(one, prefix), one)
+	default:
+		e.stream.Settings["republish"] = all
+	}
 }
 
 const judgeRoute = `{src: t.*, dest: "%s.{{wildcard(1)}}"}`

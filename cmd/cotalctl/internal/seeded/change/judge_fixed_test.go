@@ -4,6 +4,7 @@ package change
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -16,6 +17,10 @@ func TestJudgeFixed(t *testing.T) {
 		interest  = "S t.1 t.2 retention=interest; "
 		queue     = "S t.1 t.2 retention=workqueue; "
 		republish = `republish={src:~t.*,~dest:~"r.{{wildcard(1)}}"}`
+		elsewhere = `republish={src:~t.*,~dest:~"q.{{wildcard(1)}}"}`
+		sourced   = "S t.1; J t.2 t.3 t.4 sources=[S] retention=workqueue; "
+		unsourced = "S t.1; J t.2 t.3 t.4 retention=workqueue; "
+		halfRead  = "S t.1; R old subject_transform={src:~old,~dest:~t.1}; J t.2 t.3 t.4 sources=[%s] retention=workqueue; a J! t.1"
 		feeds     = "S t.1 t.2 retention=interest " + republish + "; F r.1 r.2; f F!; "
 	)
 	for name, tt := range map[string]struct {
@@ -37,6 +42,16 @@ func TestJudgeFixed(t *testing.T) {
 		"a republished subject loses a want": {judgeStarved, []string{feeds + "a S!", feeds + "a S! t.1"}},
 		"only headers are republished":       {judgeStarved, []string{feeds + "a S!", strings.Replace(feeds, "{src", "{headers_only:~true,~src", 1) + "a S!"}},
 		"a new source is republished":        {judgeReplayed, []string{plain + "H t.3 " + republish + "; a S", plain + "H t.3 sources=[S] " + republish + "; a S"}},
+		"a source follows another dest": {judgeDoubled, []string{"S t.1 t.2 " + republish + "; F r.1 r.2; a S",
+			"S t.1 t.2 " + elsewhere + "; F q.1 q.2; a S", plain + "F q.1 q.2 sources=[S]; a S"}},
+		"a source follows a wider src": {judgeDoubled, []string{`S t.1 t.2 republish={src:~t.1,~dest:~"r.1"}; F r.1 r.2; a S`,
+			"S t.1 t.2 " + republish + "; F r.1 r.2; a S", plain + "F r.1 r.2 sources=[S]; a S"}},
+		"a source returns to a queue": {judgeLeftOut, []string{sourced + "a J!", unsourced + "a J!", sourced + "a J!"}},
+		"a source returns behind a waiting job": {judgeRepeated, []string{fmt.Sprintf(halfRead, "R,~S"), fmt.Sprintf(halfRead, "R"),
+			fmt.Sprintf(halfRead, "R,~S")}},
+		"a move to a mirror is reverted": {judgeRepeated, []string{plain + "M mirror=S; a S!", plain + "M mirror=S; a M!" + judgeBrief,
+			plain + "M mirror=S; a S!" + judgeQuiet}},
+		"a worker has two heirs": {judgeRepeated, []string{plain + "a S!", plain + "b S! t.1; c S! t.2"}},
 		"an archive follows a rename": {judgeDoubled, []string{plain + "A sources=[S]; a S!",
 			"S old; T t.1 t.2 sources=[S]; A sources=[T]; a T!"}},
 	} {
@@ -46,7 +61,8 @@ func TestJudgeFixed(t *testing.T) {
 			for i, target := range changeTargetNames {
 				court.hear(name, target, &judgeFixed{policies: tt.policies, traffic: uint64(judgeFixedTraffic + 10*i)})
 			}
-			if got, want := court.counts[judgeChanges], len(changeTargetNames)*(len(tt.policies)-1); got != want {
+			judged := judgeCount(tt.policies[1:], func(policy string) bool { return !strings.HasSuffix(policy, judgeBrief) })
+			if got, want := court.counts[judgeChanges], len(changeTargetNames)*judged; got != want {
 				t.Errorf("got %d changes, want %d", got, want)
 			}
 			if tt.harm != nil && court.counts["harms: "+tt.harm.name] == 0 {
@@ -58,8 +74,12 @@ func TestJudgeFixed(t *testing.T) {
 
 const judgeFixedTraffic = 1
 
-// judgeEager ends a policy that is applied before the copies have acknowledged the traffic.
-const judgeEager = " at once"
+// These end a policy, and set the fields eager, brief and quiet of its step.
+const (
+	judgeEager = ", at once"
+	judgeBrief = ", briefly"
+	judgeQuiet = ", without news"
+)
 
 // judgeFixed is a history of policies in short. Semicolons part a stream with its subjects and settings, in which ~ is a blank, from a
 // service with its stream and filters. After the stream, ! lets apply create the consumer.
@@ -96,7 +116,11 @@ func (f *judgeFixed) step(flowPolicy, changeResult) (judgeStep, bool) {
 		return judgeStep{}, false
 	}
 	f.traffic += 2
-	eager := strings.HasSuffix(f.policies[0], judgeEager)
-	f.policies[0] = strings.TrimSuffix(f.policies[0], judgeEager)
-	return judgeStep{eager: eager, kind: fmt.Sprintf("%q", f.policies[0]), traffic: f.traffic, next: f.first()}, true
+	step := judgeStep{kind: fmt.Sprintf("%q", f.policies[0]), traffic: f.traffic}
+	f.policies = slices.Clone(f.policies) // all targets share them
+	f.policies[0], step.eager = strings.CutSuffix(f.policies[0], judgeEager)
+	f.policies[0], step.brief = strings.CutSuffix(f.policies[0], judgeBrief)
+	f.policies[0], step.quiet = strings.CutSuffix(f.policies[0], judgeQuiet)
+	step.next = f.first()
+	return step, true
 }

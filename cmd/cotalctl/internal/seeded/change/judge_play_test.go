@@ -27,7 +27,9 @@ type judgeStep struct {
 	restart bool   // of the server, after the traffic
 	next    flowPolicy
 	flags   []string
+	reverts bool // next is the policy before the last change
 	eager   bool // the change does not wait until the copies have acknowledged the traffic
+	quiet   bool // the traffic publishes nothing
 	brief   bool // the services only start afterwards, so the next step meets them in the middle of their backlog
 }
 
@@ -39,6 +41,7 @@ type judgeStage struct {
 	workers   map[int]*changeConn // by service; nil for one that cannot log in
 	tap       *changeConn         // see [flowPolicy.tap]
 	published int
+	changes   int // that were applied so far
 	processed []judgeDelivery
 	jobs      []judgeDelivery // a worker has them, and has not acknowledged them
 }
@@ -53,6 +56,7 @@ type judgeDelivery struct {
 	service  int
 	consumer string // STREAM/NAME
 	raw      *nats.Msg
+	changes  int // that were applied before it
 }
 
 // judgeStored has the messages of each stream.
@@ -68,6 +72,7 @@ type judgeCall struct {
 type judgeOutcome struct {
 	policy    flowPolicy
 	plan      changeResult // of the run without consent
+	changes   int          // that were applied before the run
 	start     string       // the situation before the run, which must be the same in the control
 	before    changeState
 	earlier   []judgeDelivery // processed before the run
@@ -191,9 +196,14 @@ func (p flowPolicy) written() []string {
 }
 
 // traffic publishes, and lets each service process all, some or none of what waits. It may leave the last one unacknowledged.
-func (s *judgeStage) traffic(seed uint64) {
-	d := &changeDice{Rand: rand.New(rand.NewPCG(seed, 0))}
+func (s *judgeStage) traffic(step judgeStep) {
+	d := &changeDice{Rand: rand.New(rand.NewPCG(step.traffic, 0))}
 	subjects := s.policy.written()
+	batches := []int{0, 0, 1, 2, 4, 1000, 1000, 1000}
+	if step.quiet {
+		subjects = nil
+		batches = []int{0, 4, 1000, 1000}
+	}
 	text := "published:"
 	for range min(len(subjects), 1) * changePick(d, 0, 6, 10, 14, 18) {
 		subject := changePick(d, subjects...)
@@ -203,7 +213,7 @@ func (s *judgeStage) traffic(seed uint64) {
 	s.note("%s", text)
 	for _, service := range s.policy.Services {
 		for _, l := range service.Lines {
-			batch := s.pull(service, l, changePick(d, 0, 0, 1, 2, 4, 1000, 1000, 1000))
+			batch := s.pull(service, l, changePick(d, batches...))
 			if d.chance(15) && len(batch) > 0 {
 				s.jobs = append(s.jobs, batch[len(batch)-1])
 				s.note("%s holds %d", service.Name, batch[len(batch)-1].number)
@@ -224,7 +234,7 @@ func (s *judgeStage) pullFrom(c *changeConn, service int, stream, consumer strin
 		return nil
 	}
 	for _, raw := range c.pullAtMost(stream, consumer, most, 0) {
-		batch = append(batch, judgeDelivery{s.read(raw.Subject, raw.Data), service, stream + "/" + consumer, raw})
+		batch = append(batch, judgeDelivery{s.read(raw.Subject, raw.Data), service, stream + "/" + consumer, raw, s.changes})
 	}
 	return batch
 }
@@ -282,7 +292,7 @@ func (s *judgeStage) stored() judgeStored {
 
 // prepare plays a step up to its change.
 func (s *judgeStage) prepare(step judgeStep) *judgeOutcome {
-	s.traffic(step.traffic)
+	s.traffic(step)
 	s.settle(!step.eager)
 	if step.restart {
 		s.note("the server restarts")
@@ -329,6 +339,8 @@ func (s *judgeStage) change(step judgeStep, o *judgeOutcome) {
 	default:
 		s.stop(judgeImpossible, "%s", r)
 	}
+	o.changes = s.changes
+	s.changes++
 	s.policy = step.next
 	o.policy = step.next
 }
@@ -405,6 +417,7 @@ func (s *judgeStage) unwanted(o *judgeOutcome) judgeStored {
 }
 
 func (d judgeDelivery) stream() string { return strings.Split(d.consumer, "/")[0] }
+func (d judgeDelivery) name() string   { return strings.Split(d.consumer, "/")[1] }
 
 // judgeSubscriptions is how many subscriptions a listener has.
 const judgeSubscriptions = 3

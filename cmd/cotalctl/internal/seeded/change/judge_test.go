@@ -202,7 +202,9 @@ func (c *judgeCourt) judge(s *judgeStage, name string, step judgeStep, trial jud
 		case strings.HasPrefix(h.what, judgeImplied):
 		case len(naming) == 0:
 			s.fail("not named: "+h.kind.name+", by "+step.kind, "%s", h.what)
-		case h.needsConsent && step.kind != "revert" && !slices.ContainsFunc(naming, changeItem.needsForce),
+		case h.kind == judgeRepeated && !slices.ContainsFunc(naming, h.namesReader):
+			s.fail("the reader of a repeat is not named, by "+step.kind, "%s", h.what)
+		case h.needsConsent && (!step.reverts || h.isRecent) && !slices.ContainsFunc(naming, changeItem.needsForce),
 			h.kind == judgeDeleted && !slices.ContainsFunc(naming, changeItem.needsForce):
 			s.fail(h.kind.name+" without consent, by "+step.kind, "%s", h.what)
 		case h.kind == judgeRepeated && advised != "" && slices.Contains(h.names[1:], advised):
@@ -223,7 +225,7 @@ func (c *judgeCourt) judge(s *judgeStage, name string, step judgeStep, trial jud
 			}
 			if claim.kind == judgeStranded { // nor to lose one that the service has had by another route
 				waited := func(d judgeDelivery) bool { return d.consumer == i.Name && d.number < trial.control.fresh }
-				most = max(most, judgeCount(trial.control.got, waited))
+				most = max(most, judgeCount(trial.control.got, waited)-judgeCount(trial.changed.got, waited))
 			}
 			isOff := claim.exact && (claim.figure < claim.real || claim.figure > most)
 			switch {
@@ -274,6 +276,8 @@ type judgeDraw struct {
 	*flowDice
 	target   string
 	previous []flowPolicy
+
+	revertChance int // of the next step
 }
 
 func newJudgeDraw(seed uint64, history int, target string) *judgeDraw {
@@ -294,19 +298,25 @@ func (d *judgeDraw) step(policy flowPolicy, last changeResult) (judgeStep, bool)
 		step.kind = "delete a leftover"
 		step.next = policy
 		step.flags = []string{"--delete", changePick(d.changeDice, last.Leftovers...)}
-	case len(d.previous) > 0 && d.previous[len(d.previous)-1].yaml() != policy.yaml() && d.chance(15):
+	case len(d.previous) > 0 && d.previous[len(d.previous)-1].yaml() != policy.yaml() && d.chance(d.revertChance):
 		step.kind = "revert"
+		step.reverts = true
+		step.quiet = d.chance(30)
 		step.next = d.previous[len(d.previous)-1]
 	default:
 		step.kind, step.next = d.nextPolicy(policy, lists...)
 	}
 	step.eager = strings.Contains(step.kind, " worker") && !step.restart
 	d.previous = append(d.previous, policy)
+	d.revertChance = 15
+	if step.brief || step.kind == "remove a source" { // the way back is more than the old state
+		d.revertChance = 50
+	}
 	return step, len(d.previous) <= judgeSteps
 }
 
 // judgeAdvice matches the heir in an item, and what the plan advises for it.
-var judgeAdvice = regexp.MustCompile(`^(?:(\w+)/)?(\w+) .* again; to (?:keep|start) .*?(was|consumer|after): ([\w/]+)`)
+var judgeAdvice = regexp.MustCompile(`^(?:(\w+)/)?(\w+) .* again[^;]*; to (?:keep|start) .*?(was|consumer|after): ([\w/]+)`)
 
 // follow edits the step as its plan advises. It returns the consumer whose messages must then not come again, or "".
 func (step *judgeStep) follow(plan changeResult) string {

@@ -45,6 +45,7 @@ var (
 	judgeTwice    = newJudgeKind("twice from now on", "", `twice`)
 	judgeStarved  = newJudgeKind("starved", `with the changed route`, `no longer reach|no longer gets|no profile writes|can skip|keeps no message|drops each|refuses messages`)
 	judgePassed   = newJudgeKind("passed over", `passes over FIGURE stored .* may delete`, `passes over`)
+	judgeLeftOut  = newJudgeKind("left out by a new source", "", `only what is newer`)
 	judgeStopped  = newJudgeKind("a call stops", `cannot log in again|loses subscriptions`, `.`)
 
 	judgeKinds = []*judgeKind{judgeDeleted, judgeStranded, judgeRepeated, judgeTaken, judgeDoubled, judgeReplayed, judgeStarved, judgePassed, judgeStopped}
@@ -58,6 +59,7 @@ type judgeHarm struct {
 	profile string   // if it is set, an item can also name the harm by stopping this profile
 
 	needsConsent bool // unless the change is a revert
+	isRecent     bool // it needs consent in a revert too, because that does not bring back the earlier state
 }
 
 func (h judgeHarm) about(i changeItem) bool {
@@ -70,6 +72,12 @@ func (h judgeHarm) namedBy(i changeItem) bool {
 	stands := i.Mark == "!" || i.needsForce() || i.Mark == "-" && i.aboutStore()
 	warns := h.kind != judgeStopped || i.Stops != ""
 	return stands && warns && h.about(i) && h.kind.words.MatchString(i.says())
+}
+
+// namesReader reports whether an item says which consumer gets a message again.
+func (h judgeHarm) namesReader(i changeItem) bool {
+	_, consumer, _ := strings.Cut(h.names[0], "/")
+	return i.Name == h.names[0] || regexp.MustCompile(`\b`+consumer+`\b`).MatchString(i.says())
 }
 
 func (i changeItem) says() string {
@@ -85,7 +93,7 @@ type judgeTrial struct{ control, changed *judgeOutcome }
 func (t judgeTrial) harms() []judgeHarm {
 	deleted := t.deleted()
 	return slices.Concat(deleted, t.undelivered(deleted), t.repeated(), t.doubled(), t.unfed(), t.uncopied(), t.passedOver(), t.stopped(),
-		t.tapped(), t.untapped(), t.unqueued())
+		t.tapped(), t.untapped(), t.unqueued(), t.leftOut())
 }
 
 func judgeCount[T any](items []T, fits func(T) bool) int { return len(slice.Filter(items, fits)) }
@@ -207,7 +215,11 @@ func (t judgeTrial) repeated() (found []judgeHarm) {
 		case len(present) == 0:
 			harm.kind = judgeHistory
 		default:
-			harm.needsConsent = slices.ContainsFunc(present, func(p judgeDelivery) bool { return p.consumer == d.consumer })
+			stream, _ := t.changed.before.named(d.stream())
+			_, harm.needsConsent = stream.consumer(d.name())
+			harm.isRecent = slices.ContainsFunc(present, func(p judgeDelivery) bool {
+				return p.changes == t.changed.changes || p.consumer == d.consumer
+			})
 		}
 		harm.names = append(harm.names, slice.Map(present, func(p judgeDelivery) string { return p.consumer })...)
 		found = append(found, harm)
@@ -335,6 +347,36 @@ func (t judgeTrial) uncopied() (found []judgeHarm) {
 		}
 	}
 	return found
+}
+
+// leftOut is about the stored messages that a new source does not bring to a waiting reader. Nobody was owed them, as in passedOver.
+func (t judgeTrial) leftOut() (found []judgeHarm) {
+	for _, was := range t.control.policy.Streams {
+		is, _ := t.changed.policy.stream(was.Name)
+		if strings.Contains(is.yaml(), "max_") || strings.Contains(is.yaml(), "subject_transform") {
+			continue
+		}
+		for _, origin := range flowWithout(is.origins(), was.origins()...) {
+			for _, m := range t.changed.kept[origin] {
+				arrives := func(d judgeDelivery) bool { return d.number == m.number && d.stream() == is.Name }
+				hasArrived := t.changed.kept.times(is.Name, m.number) > 0 || slices.ContainsFunc(t.changed.earlier, arrives)
+				if !hasArrived && t.changed.awaits(is.Name, m.subject) {
+					found = append(found, judgeHarm{kind: judgeLeftOut, what: m.in(origin), names: []string{is.Name}})
+				}
+			}
+		}
+	}
+	return found
+}
+
+// awaits reports whether a consumer selects a subject of a stream before the run, and its line does after it.
+func (o *judgeOutcome) awaits(name, subject string) bool {
+	stream, _ := o.before.named(name)
+	return slices.ContainsFunc(o.policy.Services, func(s flowService) bool {
+		l, _ := s.line(name)
+		consumer, exists := stream.consumer(s.consumer(l))
+		return exists && changeAdmits(consumer, subject) && s.reads(name, subject)
+	})
 }
 
 // passedOver is about the stored messages of the subjects that a consumer gains. Nobody was owed them, so no comparison shows them.
