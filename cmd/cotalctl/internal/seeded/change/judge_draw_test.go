@@ -54,11 +54,19 @@ var judgeCopies = []flowEditKind{
 	{"change republish", 50, (*flowEdit).republish},
 	{"republish a new source", 15, func(e *flowEdit) { e.addSource(); e.republish() }},
 	{judgeRepublishes, 100, (*flowEdit).republishInstead},
-	{"a source in the place of republishing", 100, (*flowEdit).sourceInstead},
+	{"change subject_transform", 30, (*flowEdit).transform},
+}
+
+// judgeReroutes change or end a route. A history that has one tends to go on with another, because what follows depends on the past.
+var judgeReroutes = []flowEditKind{
 	{"a source in the place of republishing", 100, (*flowEdit).sourceInstead},
 	{"republish on other subjects", 100, (*flowEdit).republishElsewhere},
-	{"republish fewer or more subjects", 100, (*flowEdit).resizeRepublish},
-	{"change subject_transform", 30, (*flowEdit).transform},
+	{"republish fewer or more subjects", 60, (*flowEdit).resizeRepublish},
+	{"remove a source", 100, (*flowEdit).removeSource},
+	{"add a source", 10, (*flowEdit).addSource},
+	{"add an archive", 2, (*flowEdit).addArchive},
+	{"change subject_transform", 2, (*flowEdit).transform},
+	{"change a grant", 1, func(e *flowEdit) { e.svc.Publish = e.dice.topic() }}, // it always fits
 }
 
 // judgeCalls can stop a client whose own lines stay.

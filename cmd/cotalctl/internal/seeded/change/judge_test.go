@@ -276,8 +276,7 @@ type judgeDraw struct {
 	*flowDice
 	target   string
 	previous []flowPolicy
-
-	revertChance int // of the next step
+	last     judgeStep
 }
 
 func newJudgeDraw(seed uint64, history int, target string) *judgeDraw {
@@ -289,16 +288,25 @@ func (d *judgeDraw) first() flowPolicy { return d.judgeFirst() }
 func (d *judgeDraw) step(policy flowPolicy, last changeResult) (judgeStep, bool) {
 	step := judgeStep{traffic: d.Uint64(), restart: d.chance(8) && d.target != "nsc"}
 	step.brief = len(d.previous) == 0 && d.chance(20)
-	lists := [][]flowEditKind{flowEdits, flowEdits, flowEdits, judgeCopies, judgeCopies, judgeCopies, judgeCopies, flowHandovers, flowHandovers}
+	lists := [][]flowEditKind{flowEdits, flowEdits, flowEdits, judgeCopies, judgeCopies, judgeCopies, judgeCopies, flowHandovers, flowHandovers,
+		judgeReroutes, judgeReroutes, judgeReroutes}
 	if d.target != "conf" && len(d.previous) > 0 { // a server configuration has no limits for a user
 		lists = append(lists, judgeCalls)
+	}
+	reroutes := slices.ContainsFunc(judgeReroutes, func(edit flowEditKind) bool { return edit.kind == d.last.kind })
+	if reroutes && d.chance(50) {
+		lists = [][]flowEditKind{judgeReroutes}
+	}
+	revertChance := 15
+	if reroutes || d.last.brief { // the way back may be more than the old state
+		revertChance = 40
 	}
 	switch {
 	case len(last.Leftovers) > 0 && d.chance(15):
 		step.kind = "delete a leftover"
 		step.next = policy
 		step.flags = []string{"--delete", changePick(d.changeDice, last.Leftovers...)}
-	case len(d.previous) > 0 && d.previous[len(d.previous)-1].yaml() != policy.yaml() && d.chance(d.revertChance):
+	case len(d.previous) > 0 && d.previous[len(d.previous)-1].yaml() != policy.yaml() && d.chance(revertChance):
 		step.kind = "revert"
 		step.reverts = true
 		step.quiet = d.chance(30)
@@ -308,10 +316,7 @@ func (d *judgeDraw) step(policy flowPolicy, last changeResult) (judgeStep, bool)
 	}
 	step.eager = strings.Contains(step.kind, " worker") && !step.restart
 	d.previous = append(d.previous, policy)
-	d.revertChance = 15
-	if step.brief || step.kind == "remove a source" { // the way back is more than the old state
-		d.revertChance = 50
-	}
+	d.last = step
 	return step, len(d.previous) <= judgeSteps
 }
 
