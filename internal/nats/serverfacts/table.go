@@ -8,7 +8,7 @@ var All = []*Fact{
 	AcceptsScopedResponder, DelaysBadSentinel, ReadsSecondResponse, KeepsCalloutLogins,
 	EnforcesOperatorExpiry, LimitsConnectSeparately, AppliesCalloutLimits, ShowsCalloutTags, NamesSystemAccount,
 	ChecksLeafRemotes, ReportsWriteErrors, ResetsConsumers, LimitsConsumersByDefault, SnapshotsMessages,
-	RefusesSourceHeader, AcceptsLongAcks, CopiesScheduleSource,
+	RefusesSourceHeader, RestartsSources, AcceptsLongAcks, CopiesScheduleSource,
 }
 
 // The security holes.
@@ -133,6 +133,10 @@ var (
 	}
 	RefusesSourceHeader = &Fact{
 		Text:     "a stream refuses a published message with the header of a source",
+		Releases: []Range{{From: "2.15"}},
+	}
+	RestartsSources = &Fact{
+		Text:     "a source begins again when its origin is created anew",
 		Releases: []Range{{From: "2.15"}},
 	}
 	AcceptsLongAcks = &Fact{

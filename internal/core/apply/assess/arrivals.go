@@ -19,7 +19,9 @@ import (
 func (b *backlog) ofArrivals() []apply.Item {
 	var found findings
 	b.doubled(&found)
-	b.mayBeDoubled(&found)
+	if !slices.ContainsFunc(found, func(f finding) bool { return f.effect == apply.Deletes }) {
+		b.mayBeDoubled(&found)
+	}
 	b.crowdedOut(&found)
 	for _, k := range b.links {
 		b.leftOut(&found, k)
@@ -101,14 +103,19 @@ func (b *backlog) unqueued(found *findings) {
 		return
 	}
 	kept, keeps := b.wanted()
-	if !b.wasCopied {
+	copier := b.copier.Label
+	hasLeft := b.copier.Ownership == jsplan.Dropped
+	if hasLeft {
+		copier += " has left the policy, but until it is deleted it"
+	}
+	if !b.wasCopied || hasLeft {
 		kept = everything
 	}
 	if len(b.links) == 0 && b.transforms == nil {
 		kept = subject.Common(kept, b.Next().Patterns("subjects")...)
 	}
 	if resources.Uncovered(kept, keeps) != "" {
-		found.say(delivery{step: ofStore}, apply.Note, b.copier.Label+acknowledges+"keeps no message for which it has no consumer")
+		found.say(delivery{step: ofStore}, apply.Note, copier+acknowledges+"keeps no message for which it has no consumer")
 	}
 }
 
@@ -176,18 +183,29 @@ func (b *backlog) doubled(found *findings) {
 	}
 }
 
-// mayBeDoubled is about the copies that arrive where the former routes are not all known.
+// mayBeDoubled is about the copies that arrive where the former routes are not all known. Only their subjects and times can then show that
+// the stream has not had them.
 func (b *backlog) mayBeDoubled(found *findings) {
-	n := Amount{N: min(b.Messages, b.arrivals(everything).N), Bound: true}
-	if n.N == 0 {
+	at := slices.IndexFunc(b.origins(), func(r route) bool { return r.origin.hasUnknownPast })
+	if at < 0 || b.Messages == 0 {
 		return
 	}
-	at := slices.IndexFunc(b.origins(), func(r route) bool { return jsplan.ForgetsRoutes(r.origin.Actual) })
-	if at < 0 {
-		return
+	n := Amount{Bound: true}
+	for _, r := range b.origins() {
+		isNew := len(r.links) > 0 && r.links[0].begins() && !r.links[0].hasCopied
+		allAreNewer := r.origin.holdsOriginals() && r.origin.Oldest.After(b.Newest)
+		if !isNew || allAreNewer {
+			continue
+		}
+		subjects := r.forward(subject.Common(r.origin.families(everything, nil), r.origin.mayHold()...))
+		had := b.stored(subjects, nil).N
+		if b.retention() != limits && b.First <= 1 { // it has deleted what its consumers have processed
+			had += b.Gaps
+		}
+		n.N += min(had, r.brought(everything).N)
 	}
 	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
-	found.count(cause, apply.Deletes, n, "message", "may get %s a second time: not all former routes of "+b.origins()[at].origin.Label+" are known")
+	found.count(cause, apply.Deletes, n, "message", "may get %s a second time: not all former routes to "+b.origins()[at].origin.Label+" are known")
 }
 
 // crowdedOut is about the messages that a stream deletes to make room for the copies.

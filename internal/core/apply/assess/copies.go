@@ -23,7 +23,7 @@ type link struct {
 
 	hasCopied bool // it exists, or did in an earlier version
 	was, is   bool // it exists before the run, and after it
-	returns   bool // it is a source that the stream had, lost and gets again
+	returns   bool // it is a source or mirror that the stream had, lost and gets again
 }
 
 type linkKind int
@@ -96,8 +96,14 @@ func withFormerJoined(links []link) (joined []link) {
 	return joined
 }
 
+// isLost reports whether the stream has vanished with its messages and its metadata.
+func (b *backlog) isLost() bool { return b.Actual == nil && b.Loss != nil }
+
 // pastSettings returns the former routes of the stream, and its settings before the run.
 func (b *backlog) pastSettings() []resources.Config {
+	if b.isLost() && b.change.Old != nil {
+		return []resources.Config{b.change.Old.configAt(b.Place)}
+	}
 	return append(jsplan.FormerRoutes(b.Actual), b.Actual)
 }
 
@@ -119,9 +125,12 @@ func (b *backlog) addLinks(config resources.Config, captures *subject.Table[*bac
 		k.from.wasCopied = k.from.wasCopied || k.kind != republish && k.to.links[at].was
 	}
 	copies := func(kind linkKind, s *server.StreamSource) {
-		if s != nil && s.External == nil {
-			add(link{from: b.byPlace[travel.Place{Account: b.Account, Stream: s.Name}], to: b, kind: kind, selects: selection(s)})
+		if s == nil || s.External != nil {
+			return
 		}
+		from := b.byPlace[travel.Place{Account: b.Account, Stream: s.Name}]
+		b.hasUnknownPast = b.hasUnknownPast || from == nil
+		add(link{from: from, to: b, kind: kind, selects: selection(s)})
 	}
 	routes := routesOf(config)
 	copies(mirror, routes.Mirror)
@@ -213,7 +222,7 @@ func (b *backlog) origins() []route {
 		rest := b.routes[i]
 		for _, k := range rest.origin.links {
 			loops := slices.ContainsFunc(rest.links, k.equals)
-			isIgnored := k.kind == source && len(rest.links) > 0 && rest.links[0].kind == republish && rest.links[0].to.RefusesSourced()
+			isIgnored := len(rest.links) > 0 && rest.links[0].ignores(k)
 			longer := route{k.from, slices.Concat([]link{k}, rest.links)}
 			if kind := longer.kind(); reached[kind] < mostRoutes && !loops && !isIgnored {
 				reached[kind]++
@@ -222,6 +231,16 @@ func (b *backlog) origins() []route {
 		}
 	}
 	return b.routes
+}
+
+// ignores reports whether a link does not pass on what an earlier one has brought. A link that keeps its position when its origin is
+// created anew has passed those messages on once, and so the former route adds nothing to the new one.
+func (k link) ignores(earlier link) bool {
+	if k.kind == republish {
+		return earlier.kind == source && k.to.RefusesSourced()
+	}
+	keepsPosition := k.was && (k.kind == mirror || !k.from.RestartsSources())
+	return k.from.isLost() && keepsPosition && earlier.returns && !earlier.is
 }
 
 func (r route) hasLinksOf(other route) bool {

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/renaming"
 )
 
@@ -51,6 +52,9 @@ type backlog struct {
 	made          map[string]*Consumer            // each consumer by its name, and one of each line by the line's name
 	holders       map[string]map[string]*Consumer // see ofHolder
 	found         findings
+
+	// hasUnknownPast means that it has had a route which cannot be followed, as from a stream that no longer exists.
+	hasUnknownPast bool
 }
 
 func newLedger(c *Change, asked *inquiry) *ledger {
@@ -61,6 +65,7 @@ func newLedger(c *Change, asked *inquiry) *ledger {
 		b.after = indexLines(c.Next, s.Place)
 		b.wantsMore = sync.OnceValue(b.gainsInterest)
 		b.transforms = b.readTransforms()
+		b.hasUnknownPast = jsplan.ForgetsRoutes(s.Actual)
 		b.readDeliveries()
 		l.streams = append(l.streams, b)
 		l.byPlace[s.Place] = b

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 )
 
@@ -247,10 +248,15 @@ func TestLongPast(t *testing.T) {
 		crowded  = "streams: {S: {subjects: s.>}, B: {mirror: S}, C: {mirror: S}, D: {mirror: S}, E: {mirror: S}, F: {mirror: S}, " +
 			"A: {sources: [B, C, D, E«|, F»]}" + profiles
 	)
+	newer := func(c *assess.Change) { c.Stores[1].Oldest = now }
+	others := answered(assess.Question{Place: travel.Place{Account: "main", Stream: "A"}, About: assess.Counts}, assess.Answer{Counts: counts{"a": 10}})
+	unknown := lines{"deletes A: may get up to 10 messages a second time: not all former routes to A are known"}
 	runCases(t, harms, []policyCase{
-		{"all routes are known", gains, seen{observed(ten), marked(`[{"sources":[{"name":"X"}]}]`)}, nil},
-		{"some are not", gains, seen{observed(ten), marked(`[{"incomplete":true}]`)},
-			lines{"deletes A: may get up to 10 messages a second time: not all former routes of A are known"}},
+		{"all routes are known", gains, seen{observed(ten), marked(`[{"subjects":["s.>"]}]`)}, nil},
+		{"a former source is deleted", gains, seen{observed(ten), marked(`[{"sources":[{"name":"X"}]}]`)}, unknown},
+		{"the new source has only newer messages", gains, seen{observed(ten), marked(`[{"sources":[{"name":"X"}]}]`), newer}, nil},
+		{"it has other subjects", gains, seen{observed(ten), marked(`[{"sources":[{"name":"X"}]}]`), others}, nil},
+		{"the list is full", gains, seen{observed(ten), marked(`[{"incomplete":true}]`)}, unknown},
 		{"a fifth route from one origin", crowded, seen{observed(ten), marked(`[]`)}, lines{
 			"deletes A: gets up to 10 messages a second time: the messages of S reach it twice", "note A: new messages of S reach it twice"}},
 	})

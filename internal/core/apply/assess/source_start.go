@@ -17,11 +17,11 @@ func (k link) mayStartLate() bool { return k.kind == source && k.is && !k.was &&
 // startsLate reports whether it does for sure.
 func (k link) startsLate() bool { return k.mayStartLate() && (!k.returns || k.to.Messages == 0) }
 
-// withReturns marks the sources that return. One that may copy its messages again becomes two links, a former one and a new one.
+// withReturns marks the links that return. One that may copy its messages again becomes two, a former one and a new one.
 func withReturns(links []link) (all []link) {
 	for _, k := range links {
-		k.returns = k.kind == source && k.hasCopied && !k.was && k.is
-		if k.returns && k.mayLackLastCopy() {
+		k.returns = k.kind != republish && k.hasCopied && !k.was && k.is
+		if k.returns && k.mayCopyAgain() {
 			former := k
 			former.is = false
 			all = append(all, former)
@@ -32,35 +32,63 @@ func withReturns(links []link) (all []link) {
 	return all
 }
 
-// mayLackLastCopy reports whether the stream may have deleted the last copy from a source, and kept older messages. A limit for each subject
-// deletes that copy only when a message of its subject comes by another way.
-func (k link) mayLackLastCopy() bool {
-	to := k.to
-	if to.Gaps == 0 {
+// mayCopyAgain reports whether the stream is created anew, or may have deleted the last copy from a source and kept older messages.
+func (k link) mayCopyAgain() bool {
+	switch {
+	case k.to.isLost():
+		return true
+	case k.to.Gaps == 0:
 		return false
 	}
-	limitsSubjects := to.Actual["retention"] == limits && resources.Number(to.Actual["max_msgs_per_subject"]) > 0
-	if !limitsSubjects || to.Actual["allow_msg_ttl"] == true || to.transforms != nil {
-		return true
-	}
-	others := to.Actual.Patterns("subjects")
-	for _, other := range slice.Filter(to.links, func(other link) bool { return !other.equals(k) }) {
-		others = slices.Concat(others, other.subjects())
-	}
-	return subject.AnyOverlap(k.subjects(), others)
+	holdsLastCopy := k.hasOwnSubjects() && (k.lacksNoCopy() || k.broughtLastMessage())
+	return !holdsLastCopy
 }
 
-// subjects returns patterns for all that a link can bring.
-func (k link) subjects() []subject.Pattern {
-	held := everything
-	if len(k.from.links) == 0 && k.from.transforms == nil {
-		held = nil
-		for _, config := range k.from.pastSettings() {
-			held = append(held, config.Patterns("subjects")...)
-		}
+// hasOwnSubjects reports whether the copies of a link keep their subjects, and no other message of the stream has one of those.
+func (k link) hasOwnSubjects() bool {
+	others := k.to.pastSubjects()
+	for _, other := range slice.Filter(k.to.links, func(other link) bool { return !other.equals(k) }) {
+		others = slices.Concat(others, route{links: []link{other}}.forward(other.from.mayHold()))
 	}
-	if k.selects != nil {
-		return renamed(held, k.selects)
+	return route{links: []link{k}}.keepsSubjects() && !subject.AnyOverlap(k.from.mayHold(), others)
+}
+
+// lacksNoCopy reports whether the stream has each message of the origin, or as many of its subject as its limit allows.
+func (k link) lacksNoCopy() bool {
+	if k.from.subjects() == nil || k.to.subjects() == nil {
+		return false
 	}
-	return held
+	limit := resources.Number(k.to.Actual["max_msgs_per_subject"])
+	originHasAll := k.from.First <= 1 && k.from.Gaps == 0
+	return !slices.ContainsFunc(k.from.subjects().Overlapping(everything...), func(h held) bool {
+		copies := k.to.stored([]subject.Pattern{h.subject}, nil).N
+		isFull := limit > 0 && copies >= uint64(limit)
+		isComplete := originHasAll && copies == h.messages
+		return !isFull && !isComplete
+	})
+}
+
+// broughtLastMessage reports whether the stream is known to hold its last sequence, on a subject of the origin.
+func (k link) broughtLastMessage() bool {
+	last := k.to.Last
+	return k.to.ask(Question{Place: k.to.Place, About: FirstAfter, After: last - 1, Subjects: spaced(k.from.mayHold())}).First == last
+}
+
+// pastSubjects returns the subjects that the stream captures, or has captured.
+func (b *backlog) pastSubjects() (subjects []subject.Pattern) {
+	for _, config := range b.pastSettings() {
+		subjects = append(subjects, config.Patterns("subjects")...)
+	}
+	return subjects
+}
+
+// holdsOriginals reports whether each message of the stream was published to it.
+func (b *backlog) holdsOriginals() bool { return len(b.links) == 0 && !b.hasUnknownPast }
+
+// mayHold returns patterns for the subjects of all messages that the stream has stored.
+func (b *backlog) mayHold() []subject.Pattern {
+	if b.holdsOriginals() && b.transforms == nil {
+		return b.pastSubjects()
+	}
+	return everything
 }

@@ -69,6 +69,11 @@ func (s *Store) RefusesSourced() bool {
 	return s.Release != "" && serverfacts.RefusesSourceHeader.HoldsOn(s.Release)
 }
 
+// RestartsSources reports whether the streams that have this one as a source may copy it from its start, once it is created anew.
+func (s *Store) RestartsSources() bool {
+	return s.Release == "" || serverfacts.RestartsSources.HoldsOn(s.Release)
+}
+
 // CopiesCompete reports whether a source or mirror of the stream would be a worker like any other, whose filter no consumer may share.
 // That ended with durable consumers for copies, which came with the request to reset one.
 func (s *Store) CopiesCompete() bool {

@@ -82,6 +82,33 @@ func refusesSourceHeader(s *stock) bool {
 	return err != nil
 }
 
+// The source is removed and added again, because a server otherwise takes many seconds to miss its origin.
+func restartsSources(s *stock) bool {
+	ctx := s.t.Context()
+	js, origin := s.stream(jetstream.StreamConfig{})
+	plain := jetstream.StreamConfig{Name: "COPY"}
+	sourced := jetstream.StreamConfig{Name: "COPY", Sources: []*jetstream.StreamSource{{Name: "S"}}}
+	copied := natstest.Must(js.CreateStream(ctx, sourced))(s.t)
+	await := func(payload string) (sequence uint64) {
+		natstest.Until(s.t, "the copy of "+payload, func() bool {
+			last, err := copied.GetLastMsgForSubject(ctx, "S")
+			if err == nil && string(last.Data) == payload {
+				sequence = last.Sequence
+			}
+			return sequence > 0
+		})
+		return sequence
+	}
+	await("first message")
+	natstest.Must(js.UpdateStream(ctx, plain))(s.t)
+	natstest.OK(s.t, js.DeleteStream(ctx, "S"))
+	natstest.Must(js.CreateStream(ctx, origin.CachedInfo().Config))(s.t)
+	natstest.Must(js.Publish(ctx, "S", []byte("new first message")))(s.t)
+	natstest.Must(js.Publish(ctx, "S", []byte("new second message")))(s.t)
+	natstest.Must(js.UpdateStream(ctx, sourced))(s.t)
+	return await("new second message") == 3
+}
+
 func limitsConsumersByDefault(s *stock) bool {
 	_, stream := s.stream(jetstream.StreamConfig{Storage: jetstream.MemoryStorage})
 	create := func(n int) error {

@@ -43,6 +43,7 @@ var measurements = map[*serverfacts.Fact]func(*stock) bool{
 	serverfacts.LimitsConsumersByDefault: limitsConsumersByDefault,
 	serverfacts.SnapshotsMessages:        snapshotsMessages,
 	serverfacts.RefusesSourceHeader:      refusesSourceHeader,
+	serverfacts.RestartsSources:          restartsSources,
 	serverfacts.AcceptsLongAcks:          acceptsLongAcks,
 	serverfacts.CopiesScheduleSource:     copiesScheduleSource,
 }
