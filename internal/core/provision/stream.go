@@ -181,6 +181,7 @@ type streamInfo struct {
 	Config  resources.Config `json:"config"`
 	Cluster *peers           `json:"cluster"` // nil on a standalone server
 	State   streamState      `json:"state"`
+	Created time.Time        `json:"created"`
 	Now     time.Time        `json:"ts"` // by the server's clock
 }
 

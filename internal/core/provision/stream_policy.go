@@ -24,7 +24,7 @@ func storeOf(info *streamInfo, owner jsplan.Ownership) *jsplan.Store {
 		return &jsplan.Store{Ownership: owner}
 	}
 	s := info.State
-	return &jsplan.Store{Ownership: owner, Now: info.Now, Actual: info.Config, Consumers: s.Consumers, Messages: s.Messages,
+	return &jsplan.Store{Ownership: owner, Now: info.Now, Created: info.Created, Actual: info.Config, Consumers: s.Consumers, Messages: s.Messages,
 		First: s.First, Last: s.Last, Bytes: s.Bytes, Subjects: s.Subjects, Gaps: s.Gaps, Oldest: s.Oldest, Newest: s.Newest}
 }
 

@@ -183,31 +183,6 @@ func (b *backlog) doubled(found *findings) {
 	}
 }
 
-// mayBeDoubled is about the copies that arrive where the former routes are not all known. Only their subjects and times can then show that
-// the stream has not had them.
-func (b *backlog) mayBeDoubled(found *findings) {
-	at := slices.IndexFunc(b.origins(), func(r route) bool { return r.origin.hasUnknownPast })
-	if at < 0 || b.Messages == 0 {
-		return
-	}
-	n := Amount{Bound: true}
-	for _, r := range b.origins() {
-		isNew := len(r.links) > 0 && r.links[0].begins() && !r.links[0].hasCopied
-		allAreNewer := r.origin.holdsOriginals() && r.origin.Oldest.After(b.Newest)
-		if !isNew || allAreNewer {
-			continue
-		}
-		subjects := r.forward(subject.Common(r.origin.families(everything, nil), r.origin.mayHold()...))
-		had := b.stored(subjects, nil).N
-		if b.retention() != limits && b.First <= 1 { // it has deleted what its consumers have processed
-			had += b.Gaps
-		}
-		n.N += min(had, r.brought(everything).N)
-	}
-	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
-	found.count(cause, apply.Deletes, n, "message", "may get %s a second time: not all former routes to "+b.origins()[at].origin.Label+" are known")
-}
-
 // crowdedOut is about the messages that a stream deletes to make room for the copies.
 func (b *backlog) crowdedOut(found *findings) {
 	arriving := b.arrivals(everything)

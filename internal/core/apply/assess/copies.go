@@ -125,12 +125,9 @@ func (b *backlog) addLinks(config resources.Config, captures *subject.Table[*bac
 		k.from.wasCopied = k.from.wasCopied || k.kind != republish && k.to.links[at].was
 	}
 	copies := func(kind linkKind, s *server.StreamSource) {
-		if s == nil || s.External != nil {
-			return
+		if s != nil && s.External == nil {
+			add(link{from: b.byPlace[travel.Place{Account: b.Account, Stream: s.Name}], to: b, kind: kind, selects: selection(s)})
 		}
-		from := b.byPlace[travel.Place{Account: b.Account, Stream: s.Name}]
-		b.hasUnknownPast = b.hasUnknownPast || from == nil
-		add(link{from: from, to: b, kind: kind, selects: selection(s)})
 	}
 	routes := routesOf(config)
 	copies(mirror, routes.Mirror)
@@ -239,8 +236,12 @@ func (k link) ignores(earlier link) bool {
 	if k.kind == republish {
 		return earlier.kind == source && k.to.RefusesSourced()
 	}
-	keepsPosition := k.was && (k.kind == mirror || !k.from.RestartsSources())
-	return k.from.isLost() && keepsPosition && earlier.returns && !earlier.is
+	return k.keepsPosition() && earlier.returns && !earlier.is
+}
+
+// keepsPosition reports whether the origin is created anew, and the link goes on at its old sequence.
+func (k link) keepsPosition() bool {
+	return k.from.isLost() && k.was && (k.kind == mirror || k.kind == source && !k.from.RestartsSources())
 }
 
 func (r route) hasLinksOf(other route) bool {

@@ -9,7 +9,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
-	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/renaming"
 )
 
@@ -24,6 +23,7 @@ import (
 //   - stranded.go: a consumer was owed a message, loses it, and no heir is sure to get it.
 //   - repeated.go: a consumer has processed a message, and an heir may get it.
 //   - arrivals.go: a new source or mirror brings a stream a message twice, or makes a stream delete one.
+//     source_start.go says where a source begins, and unexplained.go is about the copies whose route is not known.
 //   - subscribers.go: a subscriber has had a message, and a stream republishes a copy of it.
 //
 // An heir of a consumer is another line of the same profile, or a line that gains the subjects which the consumer loses. A server tells
@@ -52,9 +52,6 @@ type backlog struct {
 	made          map[string]*Consumer            // each consumer by its name, and one of each line by the line's name
 	holders       map[string]map[string]*Consumer // see ofHolder
 	found         findings
-
-	// hasUnknownPast means that it has had a route which cannot be followed, as from a stream that no longer exists.
-	hasUnknownPast bool
 }
 
 func newLedger(c *Change, asked *inquiry) *ledger {
@@ -65,7 +62,6 @@ func newLedger(c *Change, asked *inquiry) *ledger {
 		b.after = indexLines(c.Next, s.Place)
 		b.wantsMore = sync.OnceValue(b.gainsInterest)
 		b.transforms = b.readTransforms()
-		b.hasUnknownPast = jsplan.ForgetsRoutes(s.Actual)
 		b.readDeliveries()
 		l.streams = append(l.streams, b)
 		l.byPlace[s.Place] = b
@@ -88,6 +84,7 @@ func (l *ledger) items() (items []apply.Item) {
 			b.stranded(d)
 			if l.change.Moment != Done {
 				b.repeated(d)
+				b.overtaken(d)
 				b.interrupted(d)
 				b.gained(d)
 				b.retuned(d)

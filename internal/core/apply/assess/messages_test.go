@@ -249,14 +249,18 @@ func TestLongPast(t *testing.T) {
 			"A: {sources: [B, C, D, E«|, F»]}" + profiles
 	)
 	newer := func(c *assess.Change) { c.Stores[1].Oldest = now }
-	others := answered(assess.Question{Place: travel.Place{Account: "main", Stream: "A"}, About: assess.Counts}, assess.Answer{Counts: counts{"a": 10}})
-	unknown := lines{"deletes A: may get up to 10 messages a second time: not all former routes to A are known"}
+	holds := func(stream string, stored counts) func(*assess.Change) {
+		return answered(assess.Question{Place: travel.Place{Account: "main", Stream: stream}, About: assess.Counts}, assess.Answer{Counts: stored})
+	}
+	unknown := lines{"deletes A: may get up to 10 messages a second time: it has the same subjects as S, by a route that is not known"}
 	runCases(t, harms, []policyCase{
-		{"all routes are known", gains, seen{observed(ten), marked(`[{"subjects":["s.>"]}]`)}, nil},
-		{"a former source is deleted", gains, seen{observed(ten), marked(`[{"sources":[{"name":"X"}]}]`)}, unknown},
-		{"the new source has only newer messages", gains, seen{observed(ten), marked(`[{"sources":[{"name":"X"}]}]`), newer}, nil},
-		{"it has other subjects", gains, seen{observed(ten), marked(`[{"sources":[{"name":"X"}]}]`), others}, nil},
-		{"the list is full", gains, seen{observed(ten), marked(`[{"incomplete":true}]`)}, unknown},
+		{"the stream has captured the subjects itself", gains, seen{observed(ten), marked(`[{"subjects":["s.>"]}]`)}, nil},
+		{"they came by a route that is not known", gains, seen{observed(ten), marked(`[]`)}, unknown},
+		{"they came from another account", gains, seen{observed(ten), marked(`[{"sources":[{"name":"X","external":{"api":"x"}}]}]`)}, nil},
+		{"the new source has only newer messages", gains, seen{observed(ten), marked(`[]`), newer}, nil},
+		{"it has other subjects", gains, seen{observed(ten), marked(`[]`), holds("A", counts{"s.c": 10})}, nil},
+		{"its own are unexplained", gains, seen{observed(ten), marked(`[]`), holds("A", counts{"a": 10}), holds("S", counts{"a": 10})}, unknown},
+		{"the subjects are too many to list", gains, seen{observed(ten), marked(`[]`), holds("A", nil)}, unknown},
 		{"a fifth route from one origin", crowded, seen{observed(ten), marked(`[]`)}, lines{
 			"deletes A: gets up to 10 messages a second time: the messages of S reach it twice", "note A: new messages of S reach it twice"}},
 	})

@@ -66,6 +66,22 @@ func (b *backlog) ofRepeat(d delivery, heirs []gain) apply.Effect {
 	return harmIf(b.isUsed(d) && !restores)
 }
 
+// overtaken is about a profile that has read two copies, and loses the line that is ahead. The other line would deliver those messages
+// without the change too, so this is no harm of it.
+func (b *backlog) overtaken(d delivery) {
+	if d.consumer == nil || !b.change.ends(b.Place, d) {
+		return
+	}
+	had := portion{subjects: d.filters(), through: d.consumer.Delivered.Seq}
+	for _, g := range b.ownLines(d) {
+		if g.on == b || g.how != stays || g.consumer == nil {
+			continue
+		}
+		again := b.getsAgain(g.on.newGain(g.Line, g.consumer), d.consumer.ConsumerInfo, had)
+		b.found.count(d, apply.Note, again, "message", g.label(b)+" of the same profile has yet to get %s that this consumer has processed")
+	}
+}
+
 // interrupted is about the messages that a worker may be processing, and that an heir gets too.
 func (b *backlog) interrupted(d delivery) {
 	if d.consumer == nil || d.consumer.Unacked == 0 {

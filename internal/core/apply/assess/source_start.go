@@ -32,10 +32,12 @@ func withReturns(links []link) (all []link) {
 	return all
 }
 
-// mayCopyAgain reports whether the stream is created anew, or may have deleted the last copy from a source and kept older messages.
+// mayCopyAgain reports whether a link that returns may not go on where it has stopped. That is so if one of its streams is created anew,
+// or if the stream has deleted the last copy and kept older messages. A new origin has old messages only if it copies them itself.
 func (k link) mayCopyAgain() bool {
+	mayBeNewOrigin := k.from.Created.After(k.to.Oldest) && k.from.RestartsSources() && len(k.from.links) > 0
 	switch {
-	case k.to.isLost():
+	case k.to.isLost(), mayBeNewOrigin && k.to.Messages > 0:
 		return true
 	case k.to.Gaps == 0:
 		return false
@@ -82,12 +84,9 @@ func (b *backlog) pastSubjects() (subjects []subject.Pattern) {
 	return subjects
 }
 
-// holdsOriginals reports whether each message of the stream was published to it.
-func (b *backlog) holdsOriginals() bool { return len(b.links) == 0 && !b.hasUnknownPast }
-
 // mayHold returns patterns for the subjects of all messages that the stream has stored.
 func (b *backlog) mayHold() []subject.Pattern {
-	if b.holdsOriginals() && b.transforms == nil {
+	if len(b.links) == 0 && b.transforms == nil {
 		return b.pastSubjects()
 	}
 	return everything

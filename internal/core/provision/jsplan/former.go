@@ -25,24 +25,14 @@ const (
 	mostSubjectBytes = 4 << 10
 )
 
-const (
-	keySubjects = "subjects"
-	// keyIncomplete is the key of an entry that stands for the routes for which the list had no room.
-	keyIncomplete = "incomplete"
-)
+const keySubjects = "subjects"
 
-// FormerRoutes reads [FormerMark]. A damaged mark counts as an incomplete one.
+// FormerRoutes reads [FormerMark]. A damaged mark counts as none.
 func FormerRoutes(stream resources.Config) (routes []resources.Config) {
-	text, marked := stream.Metadata()[FormerMark].(string)
-	if marked && resources.Unmarshal([]byte(text), &routes) != nil {
-		return []resources.Config{{keyIncomplete: true}}
+	if text, marked := stream.Metadata()[FormerMark].(string); marked && resources.Unmarshal([]byte(text), &routes) != nil {
+		return nil
 	}
 	return routes
-}
-
-// ForgetsRoutes reports whether a stream has had routes that [FormerRoutes] does not return.
-func ForgetsRoutes(stream resources.Config) bool {
-	return slices.ContainsFunc(FormerRoutes(stream), func(entry resources.Config) bool { return entry[keyIncomplete] != nil })
 }
 
 // MarkFormer adds the routes and subjects that a stream loses to the metadata of its next configuration.
@@ -107,18 +97,12 @@ func markFormer(next resources.Config, former []resources.Config) {
 		route := maps.Clone(entry)
 		delete(route, keySubjects)
 		text := encoded(route)
-		if len(route) == 0 || seen[text] {
-			continue
-		}
-		if len(text) > room && route["mirror"] == nil {
-			route = resources.Config{keyIncomplete: true}
-			text = encoded(route)
-		}
-		if !seen[text] {
+		fits := len(text) <= room || route["mirror"] != nil
+		if len(route) > 0 && !seen[text] && fits {
 			kept = append(kept, route)
 			room -= len(text) + len(",")
+			seen[text] = true
 		}
-		seen[text] = true
 	}
 	slices.Reverse(kept)
 	if subjects != nil {

@@ -46,6 +46,7 @@ func TestMarkFormer(t *testing.T) {
 		"nothing is lost":       {[]string{fromA, `{"sources":[{"name":"B"},{"name":"A"}],"subjects":["a"]}`}, nil},
 		"a wider subject":       {[]string{`{"subjects":["a.b"]}`, `{"subjects":["a.*"]}`}, nil},
 		"a zero is no change":   {[]string{`{"republish":{"dest":"f","src":"o","headers_only":false}}`, ofFeed}, nil},
+		"a damaged mark":        {[]string{`{"metadata":{"cotalctl.former-routes":"[{"},"sources":[{"name":"A"}]}`, none}, "[" + fromA + "]"},
 		"one of two sources":    {[]string{`{"sources":[{"name":"A"},{"name":"B"}]}`, `{"sources":[{"name":"B"}]}`}, "[" + fromA + "]"},
 		"another filter":        {[]string{fromA, `{"sources":[{"name":"A","filter_subject":"a"}]}`}, "[" + fromA + "]"},
 		"a route is lost twice": {[]string{fromA, ofFeed, fromA, none}, "[" + ofFeed + "," + fromA + "]"},
@@ -64,17 +65,7 @@ func TestMarkFormer(t *testing.T) {
 	}
 }
 
-func TestDamagedMarkIsIncomplete(t *testing.T) {
-	for mark, want := range map[string]bool{`[{"sources":[{"name":"A"}]}]`: false, `[{"sources":`: true} {
-		stream := resources.Config{"metadata": map[string]any{FormerMark: mark}, "subjects": []any{"a"}}
-		got := []bool{ForgetsRoutes(stream), ForgetsRoutes(changed(stream, resources.Config{}))}
-		if diff := cmp.Diff([]bool{want, want}, got); diff != "" {
-			t.Errorf("%s, before and after a change (-want +got):\n%s", mark, diff)
-		}
-	}
-}
-
-// After any history, the mark fits into a server's metadata, and has all that the stream has lost or says that it does not.
+// After any history, the mark fits into a server's metadata, and has all that the stream has lost unless that is too many routes.
 func TestMarkOfLongHistories(t *testing.T) {
 	draw := rand.New(rand.NewPCG(tier.Seed(), 0))
 	for _, tt := range []struct {
@@ -107,10 +98,10 @@ func TestMarkOfLongHistories(t *testing.T) {
 			sources = slices.DeleteFunc(sources, func(source string) bool { return slices.Contains(Origins(entry), source) })
 		}
 		origin, through := (&Store{Actual: stream}).mirrored()
-		want := []any{subject.Pattern(""), tt.forgets, tt.forgets, "FIRST", uint64(7)}
-		got := []any{resources.Uncovered(subjects, knownSubjects), len(sources) > 0, ForgetsRoutes(stream), origin, through}
+		want := []any{subject.Pattern(""), tt.forgets, "FIRST", uint64(7)}
+		got := []any{resources.Uncovered(subjects, knownSubjects), len(sources) > 0, origin, through}
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%v: unknown subject, unknown sources, says so, mirror, its end (-want +got):\n%s", tt, diff)
+			t.Errorf("%v: unknown subject, unknown sources, mirror, its end (-want +got):\n%s", tt, diff)
 		}
 	}
 }

@@ -38,6 +38,7 @@ type Store struct {
 	Bytes     uint64
 	Subjects  uint64
 	Gaps      uint64 // between First and Last
+	Created   time.Time
 	Oldest    time.Time
 	Newest    time.Time
 	Now       time.Time        // when the server reported that
