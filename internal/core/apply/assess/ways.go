@@ -42,6 +42,8 @@ func (c Change) sides() (before, after *side, err error) {
 			delete(is, s.Place)
 		}
 	}
+	before.RefusesSourced = slices.ContainsFunc(c.Stores, func(s *Store) bool { return s.RefusesSourced() })
+	after.RefusesSourced = before.RefusesSourced
 	before.AddStreams(was.sorted())
 	after.AddStreams(is.sorted())
 	before.addEnds(old, c.Next)

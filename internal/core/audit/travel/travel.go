@@ -46,6 +46,8 @@ type Map struct {
 	Streams map[Place]*Stream
 	Gaps    []Gap
 	Cut     bool // a walk found too many ways and gave up, so the views returned since are incomplete
+	// RefusesSourced means that no stream stores what another one has from a source and republishes. Only the walks to origins heed it.
+	RefusesSourced bool
 
 	mappedAway    map[string][]subject.Pattern               // see [Map.MappedAway]
 	goneIndex     map[string]*subject.Table[subject.Pattern] // mappedAway, indexed

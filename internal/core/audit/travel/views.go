@@ -184,20 +184,36 @@ func (m *Map) walk(starts []View, dir subject.Dir, forward bool) []View {
 			break
 		}
 		for _, h := range m.near(v, dir, forward) {
-			if v.repeats(h) {
+			if v.repeats(h) || !forward && m.refuses(v, h) {
 				continue
 			}
 			if i >= len(starts) && (forward && !m.continues(v.crossed().kind, h.kind) || !forward && !m.continues(h.kind, v.crossed().kind)) {
 				continue
 			}
 			for _, next := range v.follow(h, dir, forward, nil) {
-				if key := next.key(h, dir, starts[0].Account); !seen[key] {
-					all, seen[key] = append(all, next), true
+				key := next.key(h, dir, starts[0].Account)
+				key.captured = m.RefusesSourced && next.isCaptured()
+				if !seen[key] {
+					all = append(all, next)
+					seen[key] = true
 				}
 			}
 		}
 	}
 	return all[len(starts):]
+}
+
+// refuses reports whether a stream between the place of a view and its user refuses the messages that a hop brings there.
+func (m *Map) refuses(v View, h *hop) bool {
+	if !m.RefusesSourced || h.kind != Source || !v.isCaptured() {
+		return false
+	}
+	return m.Streams[Place{Account: h.to.Account, Stream: h.to.Stream}].Config.Mirror == nil // a mirror adds no header
+}
+
+// isCaptured reports whether a stream on the way stores the messages by their subjects.
+func (v View) isCaptured() bool {
+	return slices.ContainsFunc(v.path, func(h *hop) bool { return h.kind == Capture })
 }
 
 // near returns the hops that leave a view's place, or lead to it, and that overlap one of its grants.
@@ -285,6 +301,7 @@ type viewKey struct {
 	from          subject.Pattern
 	replies       string
 	imported      bool
+	captured      bool
 	grants        string
 }
 

@@ -18,6 +18,7 @@ func TestJudgeFixed(t *testing.T) {
 		queue     = "S t.1 t.2 retention=workqueue; "
 		republish = `republish={src:~t.*,~dest:~"r.{{wildcard(1)}}"}`
 		elsewhere = `republish={src:~t.*,~dest:~"q.{{wildcard(1)}}"}`
+		relayed   = "S t.1; R t.2 sources=[S] " + republish + "; "
 		sourced   = "S t.1; J t.2 t.3 t.4 sources=[S] retention=workqueue; "
 		unsourced = "S t.1; J t.2 t.3 t.4 retention=workqueue; "
 		halfRead  = "S t.1; R old subject_transform={src:~old,~dest:~t.1}; J t.2 t.3 t.4 sources=[%s] retention=workqueue; a J! t.1"
@@ -51,7 +52,8 @@ func TestJudgeFixed(t *testing.T) {
 			fmt.Sprintf(halfRead, "R,~S")}},
 		"a move to a mirror is reverted": {judgeRepeated, []string{plain + "M mirror=S; a S!", plain + "M mirror=S; a M!" + judgeBrief,
 			plain + "M mirror=S; a S!" + judgeQuiet}},
-		"a worker has two heirs": {judgeRepeated, []string{plain + "a S!", plain + "b S! t.1; c S! t.2"}},
+		"republishing replaces no source": {judgeStarved, []string{relayed + "F r.1 r.2 sources=[S]; f F!", relayed + "F r.1 r.2; f F!"}},
+		"a worker has two heirs":          {judgeRepeated, []string{plain + "a S!", plain + "b S! t.1; c S! t.2"}},
 		"an archive follows a rename": {judgeDoubled, []string{plain + "A sources=[S]; a S!",
 			"S old; T t.1 t.2 sources=[S]; A sources=[T]; a T!"}},
 	} {
