@@ -22,6 +22,7 @@ type gain struct {
 	consumer *Consumer // nil if it has yet to be created
 	how      gainKind
 	stored   portion
+	hadRead  []subject.Pattern // in the stream of the consumer whose heir it is, and under the subjects there
 }
 
 type gainKind int
@@ -179,7 +180,7 @@ func (b *backlog) takers(d delivery, subjects []subject.Pattern) (gains []gain) 
 	for _, g := range found {
 		if !d.isReadBy(g.Profile) && (g.on != b || !g.Names(d.name)) {
 			taker := *g
-			taker.stored.except = slices.Concat(g.stored.except, Reach(b.before.byProfile[g.Profile]))
+			taker.hadRead = Reach(b.before.byProfile[g.Profile])
 			gains = append(gains, taker)
 		}
 	}

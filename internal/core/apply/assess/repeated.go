@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -163,7 +164,11 @@ type meeting struct {
 // meetings finds which messages of a portion a consume line will get. Its stream has them already, or a new source or mirror brings them.
 func (b *backlog) meetings(g gain, p portion) (all []meeting) {
 	for _, f := range slice.Filter(forks(b, g.on), func(f fork) bool { return f.one.hasCopied() }) {
+		sameSubjects := f.one.keepsSubjects() && f.other.keepsSubjects()
 		gained := g.stored
+		if sameSubjects {
+			gained.except = slices.Concat(gained.except, g.hadRead)
+		}
 		head, holder, arrives := f.other.brings()
 		switch {
 		case arrives && f.keepsSequences() && g.consumer == nil:
@@ -183,9 +188,11 @@ func (b *backlog) meetings(g gain, p portion) (all []meeting) {
 		if !arrives {
 			there.subjects = subject.Common(there.subjects, gained.subjects...)
 		}
-		if f.one.keepsSubjects() && f.other.keepsSubjects() {
+		if sameSubjects {
 			here.except = slices.Concat(p.except, gained.except)
 			there.except = here.except
+		} else if g.hadRead != nil && resources.Uncovered(here.subjects, g.hadRead) == "" {
+			continue
 		}
 		if f.keepsSequences() {
 			there.after = max(p.after, gained.after)
