@@ -11,14 +11,42 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// turnedAway names the requests that a stream accepts today, and refuses with its new settings, with the profiles that send them. The
-// features of a policy's stream follow from the lines that need them.
-func (x *comparison) turnedAway(store *Store) (items []apply.Item) {
+// turnedAway names the requests that are accepted today, and that a stream refuses after the change. It gets other settings, or takes
+// over subjects from a stream that has other settings.
+func (x *comparison) turnedAway(s *Store) []apply.Item {
+	items := x.refusals(s, x.newSettings(s), "")
+	if s.Actual != nil && !s.Alters("subjects") {
+		return items
+	}
+	for _, former := range x.captured().Overlapping(subject.InAccount(s.Account, s.Next().Patterns("subjects")...)...) {
+		if former == s {
+			continue
+		}
+		concernsSenders := func(c resources.Change) bool { return c.Field != "max_consumers" }
+		changes := slice.Filter(resources.Diff(former.Actual, s.Next()), concernsSenders)
+		items = append(items, x.refusals(s, changes, "takes over subjects of "+former.Label+", and differs from it: ")...)
+	}
+	return items
+}
+
+// capturing returns the stores by their accounts and the subjects that they capture before the change.
+func (c Change) capturing() *subject.Table[*Store] {
+	table := &subject.Table[*Store]{}
+	for _, s := range c.Stores {
+		table.Add(s, subject.InAccount(s.Account, s.Actual.Patterns("subjects")...)...)
+	}
+	return table
+}
+
+// refusals words what some new settings refuse, with the profiles that send it. The features of a policy's stream follow from the lines
+// that need them.
+func (x *comparison) refusals(store *Store, changes []resources.Change, prefix string) (items []apply.Item) {
 	s := contents{Store: store}
 	policy := x.Next.Policy
-	for _, c := range x.newSettings(store) {
+	for _, c := range changes {
 		var users []end
 		text := ""
 		switch on := c.New == true; {
@@ -41,9 +69,10 @@ func (x *comparison) turnedAway(store *Store) (items []apply.Item) {
 			text = "requests that need the old " + c.Field + " fail from now on"
 			users = append(x.feeding(s.Place), x.after.receivers.at(s.Place, everything...)...)
 		}
-		if text == "" || slices.ContainsFunc(items, func(i apply.Item) bool { return i.Text == text }) {
+		if text == "" || slices.ContainsFunc(items, func(i apply.Item) bool { return i.Text == prefix+text }) {
 			continue
 		}
+		text = prefix + text
 		if users == nil {
 			users = x.feeding(s.Place)
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -22,8 +23,9 @@ import (
 type comparison struct {
 	Change
 	before, after *side
-	notes         map[note][]string         // the profiles that each is about
-	silent        map[end][]subject.Pattern // see unwritten
+	notes         map[note][]string             // the profiles that each is about
+	silent        map[end][]subject.Pattern     // see unwritten
+	captured      func() *subject.Table[*Store] // [Change.capturing], asked once
 }
 
 // note is an item whose text may end in some profiles.
@@ -41,7 +43,7 @@ func (c Change) Flows() ([]apply.Item, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &comparison{c, before, after, map[note][]string{}, map[end][]subject.Pattern{}}
+	x := &comparison{c, before, after, map[note][]string{}, map[end][]subject.Pattern{}, sync.OnceValue(c.capturing)}
 	for _, e := range after.receivers.all {
 		x.gained(e)
 		x.unfed(e)

@@ -55,7 +55,8 @@ func TestJudgeFixed(t *testing.T) {
 		"republishing replaces no source": {judgeStarved, []string{relayed + "F r.1 r.2 sources=[S]; f F!", relayed + "F r.1 r.2; f F!"}},
 		"an heir had the subject of other messages": {judgeRepeated, []string{"S t.1 t.2 " + republish + "; F r.1 r.2; a F!; b F! r.1",
 			"S old; F r.1 r.2 t.1 t.2; a F!; b F! t.2", "S t.1 t.2; F r.1 r.2; a F! r.1; b S! t.2"}},
-		"a worker has two heirs": {judgeRepeated, []string{plain + "a S!", plain + "b S! t.1; c S! t.2"}},
+		"a subject moves to a smaller limit": {judgeStopped, []string{plain + "T t.3 max_msg_size=200; a S", "S t.1; T t.2 t.3 max_msg_size=200; a S"}},
+		"a worker has two heirs":             {judgeRepeated, []string{plain + "a S!", plain + "b S! t.1; c S! t.2"}},
 		"an archive follows a rename": {judgeDoubled, []string{plain + "A sources=[S]; a S!",
 			"S old; T t.1 t.2 sources=[S]; A sources=[T]; a T!"}},
 	} {
