@@ -3,7 +3,6 @@
 package rig
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -12,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 )
 
 // ActingUser is a connection that learns of a missing permission at once, and not by a timeout.
@@ -35,7 +36,8 @@ func (c ActingUser) Request(subject, body string) (string, error) {
 	m, err := sub.NextMsg(Patience)
 	if err != nil {
 		return "", err
-	} else if bytes.Contains(m.Data, []byte(`"error":`)) {
+	}
+	if jsapi.Refusal(m.Data) != nil {
 		return "", errors.New(string(m.Data))
 	}
 	return string(m.Data), nil
