@@ -84,8 +84,8 @@ func (v *Version) recognize(stream travel.Place, consumer string) []resources.Co
 
 // configAt returns the declared configuration of a stream, or nil.
 func (v *Version) configAt(at travel.Place) resources.Config {
-	for _, st := range v.Shape.Streams {
-		if st.Name == at.Stream && v.account(st.Account) == at.Account {
+	for _, st := range v.Shape.Named(at.Stream) {
+		if v.account(st.Account) == at.Account {
 			return st.Config
 		}
 	}

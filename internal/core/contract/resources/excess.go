@@ -3,6 +3,7 @@ package resources
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -54,6 +55,14 @@ func (c Config) Filters() []subject.Pattern {
 
 // Uncovered returns the first of the patterns that matches a subject which no pattern in covers matches, or "".
 func Uncovered(patterns, covers []subject.Pattern) subject.Pattern {
+	for p := range AllUncovered(patterns, covers) {
+		return p
+	}
+	return ""
+}
+
+// AllUncovered yields each such pattern.
+func AllUncovered(patterns, covers []subject.Pattern) iter.Seq[subject.Pattern] {
 	near := func(subject.Pattern) []subject.Pattern { return covers }
 	if min(len(patterns), len(covers)) > fewPatterns {
 		var index subject.Table[subject.Pattern]
@@ -62,12 +71,13 @@ func Uncovered(patterns, covers []subject.Pattern) subject.Pattern {
 		}
 		near = func(p subject.Pattern) []subject.Pattern { return index.Overlapping(p) }
 	}
-	for _, p := range patterns {
-		if !subject.CoveredBy(p, near(p)) {
-			return p
+	return func(yield func(subject.Pattern) bool) {
+		for _, p := range patterns {
+			if !subject.CoveredBy(p, near(p)) && !yield(p) {
+				return
+			}
 		}
 	}
-	return ""
 }
 
 // fewPatterns is the length up to which two lists are compared pair by pair. For longer ones, [Uncovered] builds an index.
@@ -80,6 +90,9 @@ func (s *Space) Declares(stream string) *Stream {
 	}
 	return nil
 }
+
+// Named returns the declarations of the streams of a name, in all accounts.
+func (s *Space) Named(stream string) []Stream { return s.streamsNamed[stream] }
 
 // Label returns how plans and flags call a stream or a STREAM/CONSUMER of an account. That is its name, unless a policy declares the
 // stream under another key.

@@ -38,7 +38,7 @@ func FormerRoutes(stream resources.Config) (routes []resources.Config) {
 // MarkFormer adds the routes and subjects that a stream loses to the metadata of its next configuration.
 func MarkFormer(actual, next resources.Config) {
 	lost := lostRoutes(actual, next)
-	if subjects := notCovered(actual.Patterns(keySubjects), next.Patterns(keySubjects)); subjects != nil {
+	if subjects := slices.Collect(resources.AllUncovered(actual.Patterns(keySubjects), next.Patterns(keySubjects))); subjects != nil {
 		lost = append(lost, subjectsEntry(subjects))
 	}
 	if lost != nil {
@@ -71,14 +71,6 @@ func singleRoutes(stream resources.Config) map[string]resources.Config {
 		}
 	}
 	return all
-}
-
-func notCovered(patterns, covers []subject.Pattern) []subject.Pattern {
-	var index subject.Table[subject.Pattern]
-	for _, cover := range covers {
-		index.Add(cover, cover)
-	}
-	return slice.Filter(patterns, func(p subject.Pattern) bool { return !subject.CoveredBy(p, index.Overlapping(p)) })
 }
 
 func subjectsEntry(subjects []subject.Pattern) resources.Config {
