@@ -24,7 +24,7 @@ func (b *backlog) ofArrivals() []apply.Item {
 	}
 	b.crowdedOut(&found)
 	for _, k := range b.links {
-		b.leftOut(&found, k)
+		b.ofStart(&found, k)
 	}
 	b.dropped(&found)
 	b.unqueued(&found)
@@ -35,8 +35,8 @@ func (b *backlog) ofArrivals() []apply.Item {
 	return items
 }
 
-// leftOut is about the messages of its origin that a source does not bring.
-func (b *backlog) leftOut(found *findings, k link) {
+// ofStart is about where a source begins in its origin, and where it stops.
+func (b *backlog) ofStart(found *findings, k link) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
 	if k.mayStartLate() && k.from.Messages > 0 && k.from.Oldest.Before(b.Newest) {
 		text := "copies from " + k.from.Label + " only what is newer than its own last message, "
@@ -45,6 +45,9 @@ func (b *backlog) leftOut(found *findings, k link) {
 		} else {
 			say(text + "if it has removed all its earlier copies from there")
 		}
+	}
+	if k.resumes() && k.mayLackLastCopy() {
+		say("gets its last copies from " + k.from.Label + " a second time if somebody has deleted them")
 	}
 	isNews := !k.was || b.Alters(messageSize) || k.from.Alters(messageSize)
 	if k.is && k.kind == source && isNews && k.lowers(messageSize) {
@@ -183,28 +186,58 @@ func (b *backlog) doubled(found *findings) {
 	}
 }
 
-// crowdedOut is about the messages that a stream deletes to make room for the copies.
+// crowdedOut is about the messages that a stream deletes to make room for the copies. No server tells what a source has missed while it was
+// away, so the figure counts all of its origin, and consent is needed only for what it seems to have missed.
 func (b *backlog) crowdedOut(found *findings) {
-	arriving := b.arrivals(everything)
-	if b.Messages == 0 || arriving.N == 0 {
+	all := func(r route) uint64 { return r.brought(r.backward(everything)).N }
+	most := b.displaced(func(r route) (uint64, bool) { return all(r), false })
+	if most == 0 {
 		return
 	}
-	var lost uint64
-	if most := uint64(max(0, resources.Number(b.Next()["max_msgs"]))); most > 0 && b.Next()["discard"] != "new" {
-		lost = b.Messages + arriving.N - min(most, b.Messages+arriving.N)
-	}
-	bytes := b.Bytes
-	for _, r := range slice.Filter(b.origins(), func(r route) bool { return r.brought(everything).N > 0 }) {
-		bytes += r.origin.Bytes + r.origin.Messages*sourceHeader
-		if resources.Number(b.Next()["max_msgs_per_subject"]) > 0 {
-			lost += min(arriving.N, b.stored(r.forward(r.origin.families(everything, nil)), nil).N)
+	likely := b.displaced(func(r route) (uint64, bool) {
+		if !r.links[0].resumes() || !r.all(link.hasOwnSubjects) {
+			return all(r), false
+		}
+		return min(all(r), r.links[0].missed()), true
+	})
+	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
+	found.count(cause, harmIf(likely > 0), Amount{N: most, Bound: true}, "message", "to make room for the new copies, it deletes %s")
+}
+
+// displaced counts the stored messages that the stream's limits delete. brings says how many copies a route brings, and whether they
+// are newer than all stored messages of their subjects. A limit for each subject exists to let those replace the older ones.
+func (b *backlog) displaced(brings func(route) (n uint64, areNewer bool)) uint64 {
+	var arriving, bytes, lost uint64
+	for _, r := range b.origins() {
+		if len(r.links) == 0 || !r.links[0].begins() {
+			continue
+		}
+		n, areNewer := brings(r)
+		if n == 0 {
+			continue
+		}
+		arriving += n
+		bytes += n * sourceHeader
+		if areNewer {
+			bytes += n * (r.origin.Bytes / r.origin.Messages)
+		} else {
+			bytes += r.origin.Bytes
+		}
+		if resources.Number(b.Next()["max_msgs_per_subject"]) > 0 && !areNewer {
+			lost += min(n, b.stored(r.forward(r.origin.families(everything, nil)), nil).N)
 		}
 	}
-	if most := resources.Number(b.Next()["max_bytes"]); most > 0 && bytes > uint64(most) && b.Next()["discard"] != "new" {
-		lost = b.Messages
+	excess := func(limit string, total uint64) uint64 {
+		most := resources.Number(b.Next()[limit])
+		if arriving == 0 || most <= 0 || b.Next()["discard"] == "new" {
+			return 0
+		}
+		return total - min(total, uint64(most))
 	}
-	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
-	found.count(cause, apply.Deletes, Amount{N: min(lost, b.Messages), Bound: true}, "message", "to make room for the new copies, it deletes %s")
+	if excess("max_bytes", b.Bytes+bytes) > 0 {
+		return b.Messages
+	}
+	return min(b.Messages, lost+excess("max_msgs", b.Messages+arriving))
 }
 
 // sourceHeader is about the size of the header that a server adds to a message from a source.

@@ -50,7 +50,7 @@ func (k link) excludes(other link) bool { return k.kind == republish && k.joinsA
 // begins reports whether the link goes through the stored messages of its origin in this run.
 func (k link) begins() bool {
 	passesOverAll := k.startsLate() && k.from.Newest.Before(k.to.Newest)
-	hasMissedNone := k.returns && k.hasCopied && k.from.asBefore()
+	hasMissedNone := k.resumes() && k.from.asBefore()
 	return k.is && !k.was && k.kind != republish && !passesOverAll && !hasMissedNone
 }
 

@@ -139,7 +139,7 @@ func (b *backlog) getsAgain(g gain, c *jsplan.ConsumerInfo, had portion) Amount 
 	var again Amount
 	for _, m := range b.meetings(g, had) {
 		processed := c.MostProcessed()
-		if m.holder == b || b.First <= 1 && b.Gaps == 0 { // otherwise a copy may have what this stream has removed
+		if m.holder == b || b.hasRemovedNone() { // otherwise a copy may have what this stream has removed
 			processed = b.processed(c, m.here).N
 		}
 		again.N += min(processed, m.there.N)

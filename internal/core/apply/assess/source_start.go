@@ -17,6 +17,19 @@ func (k link) mayStartLate() bool { return k.kind == source && k.is && !k.was &&
 // startsLate reports whether it does for sure.
 func (k link) startsLate() bool { return k.mayStartLate() && (!k.returns || k.to.Messages == 0) }
 
+// resumes reports whether a link that returns goes on after its last copy.
+func (k link) resumes() bool { return k.returns && k.hasCopied && k.is }
+
+// missed estimates the messages that a link with its own subjects has yet to copy. It has passed one sequence for each copy in the stream,
+// unless it has once copied some twice.
+func (k link) missed() uint64 {
+	copies := k.to.stored(k.from.mayHold(), nil)
+	if copies.Bound || k.from.Created.After(k.to.Newest) {
+		return k.from.Messages
+	}
+	return k.from.Last - min(k.from.Last, copies.N)
+}
+
 // withReturns marks the links that return. One that may copy its messages again becomes two, a former one and a new one.
 func withReturns(links []link) (all []link) {
 	for _, k := range links {
@@ -36,15 +49,43 @@ func withReturns(links []link) (all []link) {
 // or if the stream has deleted the last copy and kept older messages. A new origin has old messages only if it copies them itself.
 func (k link) mayCopyAgain() bool {
 	mayBeNewOrigin := k.from.Created.After(k.to.Oldest) && k.from.RestartsSources() && len(k.from.links) > 0
-	switch {
-	case k.to.isLost(), mayBeNewOrigin && k.to.Messages > 0:
+	if k.to.isLost() || mayBeNewOrigin && k.to.Messages > 0 {
 		return true
-	case k.to.Gaps == 0:
+	}
+	return k.mayLackLastCopy() && !k.limitExplainsGaps()
+}
+
+func (k link) mayLackLastCopy() bool {
+	if k.to.Gaps == 0 {
 		return false
 	}
-	holdsLastCopy := k.hasOwnSubjects() && (k.lacksNoCopy() || k.broughtLastMessage())
-	return !holdsLastCopy
+	holdsIt := k.hasOwnSubjects() && (k.lacksNoCopy() || k.broughtLastMessage())
+	return !holdsIt
 }
+
+// limitExplainsGaps reports whether max_msgs_per_subject alone can have removed all that the stream has lost. That limit never removes
+// the last copy of a link with its own subjects.
+func (k link) limitExplainsGaps() bool {
+	limit := resources.Number(k.to.Actual["max_msgs_per_subject"])
+	deletesOtherwise := k.to.Actual["retention"] != limits || k.to.Actual["allow_msg_ttl"] == true || k.to.Actual["allow_rollup_hdrs"] == true
+	if limit <= 0 || deletesOtherwise || k.to.subjects() == nil || !k.hasOwnSubjects() {
+		return false
+	}
+	var replaced uint64
+	for _, h := range k.to.subjects().Overlapping(everything...) {
+		if h.messages < uint64(limit) {
+			continue
+		}
+		originals := k.from.stored([]subject.Pattern{h.subject}, nil).N
+		if originals == 0 || !k.from.hasRemovedNone() { // nothing tells how many it has replaced
+			return true
+		}
+		replaced += originals - min(originals, h.messages)
+	}
+	return k.to.Last-k.to.Messages <= replaced
+}
+
+func (b *backlog) hasRemovedNone() bool { return b.First <= 1 && b.Gaps == 0 }
 
 // hasOwnSubjects reports whether the copies of a link keep their subjects, and no other message of the stream has one of those.
 func (k link) hasOwnSubjects() bool {
@@ -61,11 +102,10 @@ func (k link) lacksNoCopy() bool {
 		return false
 	}
 	limit := resources.Number(k.to.Actual["max_msgs_per_subject"])
-	originHasAll := k.from.First <= 1 && k.from.Gaps == 0
 	return !slices.ContainsFunc(k.from.subjects().Overlapping(everything...), func(h held) bool {
 		copies := k.to.stored([]subject.Pattern{h.subject}, nil).N
 		isFull := limit > 0 && copies >= uint64(limit)
-		isComplete := originHasAll && copies == h.messages
+		isComplete := k.from.hasRemovedNone() && copies == h.messages
 		return !isFull && !isComplete
 	})
 }
