@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsapi"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -57,13 +58,14 @@ func (s *Session) HoldsNone(ctx context.Context, account, stream string, subject
 	return err == nil && !slices.ContainsFunc(subjects, func(p string) bool { return !c.lister(stream).Lacks(ctx, p) })
 }
 
-// HoldsOnly reports whether each of some patterns is known to match no stored subject beyond one of the narrower ones.
+// HoldsOnly reports whether each of some patterns is known to match no stored subject beyond the narrower ones.
 func (s *Session) HoldsOnly(ctx context.Context, account, stream string, subjects, narrower []string) bool {
 	c, err := s.observer(ctx, account)
-	exceeds := func(wide string) bool {
-		return !slices.ContainsFunc(narrower, func(part string) bool {
-			return subject.Covers(subject.Pattern(wide), subject.Pattern(part)) && c.lister(stream).MatchAsMany(ctx, part, wide)
-		})
+	patterns := slice.Map(narrower, func(part string) subject.Pattern { return subject.Pattern(part) })
+	exceeds := func(text string) bool {
+		wide := subject.Pattern(text)
+		parts := slice.Filter(patterns, func(part subject.Pattern) bool { return subject.Covers(wide, part) })
+		return !c.lister(stream).AllAmong(ctx, wide, parts)
 	}
 	return err == nil && !slices.ContainsFunc(subjects, exceeds)
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // ErrManySubjects means that a list of subjects was not asked for, because it might be too large.
@@ -118,11 +120,32 @@ func (l Lister) Lacks(ctx context.Context, filter string) bool {
 	return err == nil && head.Total == 0
 }
 
-// MatchAsMany reports whether two filters are known to match as many subjects. It asks for no list.
-func (l Lister) MatchAsMany(ctx context.Context, narrow, wide string) bool {
-	part, errPart := l.page(ctx, narrow, math.MaxInt32)
-	whole, errWhole := l.page(ctx, wide, math.MaxInt32)
-	return errPart == nil && errWhole == nil && part.Total == whole.Total
+// AllAmong reports whether some narrower filters are known to match all the subjects that a wide one matches. It asks for no list, so
+// it can add up only those that do not overlap.
+func (l Lister) AllAmong(ctx context.Context, wide subject.Pattern, narrower []subject.Pattern) bool {
+	if narrower == nil {
+		return false
+	}
+	whole, err := l.page(ctx, string(wide), math.MaxInt32)
+	if err != nil {
+		return false
+	}
+	var added subject.Table[subject.Pattern]
+	sum := 0
+	for _, filter := range narrower {
+		part, err := l.page(ctx, string(filter), math.MaxInt32)
+		if err != nil {
+			return false
+		}
+		if added.Overlapping(filter) == nil {
+			added.Add(filter, filter)
+			sum += part.Total
+		}
+		if max(sum, part.Total) == whole.Total {
+			return true
+		}
+	}
+	return false
 }
 
 // InParts is [Lister.FewSubjects] for each of some filters, for a caller whose whole list is too large. It leaves out a part that is too.

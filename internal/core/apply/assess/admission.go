@@ -17,7 +17,7 @@ import (
 // turnedAway names the requests that are accepted today, and that a stream refuses after the change. It gets other settings, or takes
 // over subjects from a stream that has other settings.
 func (x *comparison) turnedAway(s *Store) []apply.Item {
-	items := x.refusals(s, x.newSettings(s), "")
+	items := x.refusals(s, x.newSettings(s), "", everything)
 	if s.Actual != nil && !s.Alters("subjects") {
 		return items
 	}
@@ -27,7 +27,11 @@ func (x *comparison) turnedAway(s *Store) []apply.Item {
 		}
 		concernsSenders := func(c resources.Change) bool { return c.Field != "max_consumers" }
 		changes := slice.Filter(resources.Diff(former.Actual, s.Next()), concernsSenders)
-		items = append(items, x.refusals(s, changes, "takes over subjects of "+former.Label+", and differs from it: ")...)
+		taken := subject.Common(former.Actual.Patterns("subjects"), s.Next().Patterns("subjects")...)
+		if s.Next()["subject_transform"] != nil { // it stores them under other subjects
+			taken = everything
+		}
+		items = append(items, x.refusals(s, changes, "takes over subjects of "+former.Label+", and differs from it: ", taken)...)
 	}
 	return items
 }
@@ -43,7 +47,7 @@ func (c Change) capturing() *subject.Table[*Store] {
 
 // refusals words what some new settings refuse, with the profiles that send it. The features of a policy's stream follow from the lines
 // that need them.
-func (x *comparison) refusals(store *Store, changes []resources.Change, prefix string) (items []apply.Item) {
+func (x *comparison) refusals(store *Store, changes []resources.Change, prefix string, subjects []subject.Pattern) (items []apply.Item) {
 	s := contents{Store: store}
 	policy := x.Next.Policy
 	for _, c := range changes {
@@ -57,7 +61,7 @@ func (x *comparison) refusals(store *Store, changes []resources.Change, prefix s
 			text = fmt.Sprintf("refuses messages above %v bytes from now on", c.New)
 		case c.Field == "max_bytes" && lowers(c) && resources.Number(c.New) < smallStream && s.Next()["discard"] != "new":
 			text = fmt.Sprintf("keeps no message above %v bytes from now on", c.New)
-			users = append(x.feeding(s.Place), x.after.receiving(s.Place, everything)...)
+			users = append(x.feeding(s.Place, subjects), x.after.receiving(s.Place, everything)...)
 		case s.fillsUp(c):
 			text = "with discard: new, it refuses new messages whenever it is at a limit"
 		case c.Field == "no_ack" && on:
@@ -67,14 +71,14 @@ func (x *comparison) refusals(store *Store, changes []resources.Change, prefix s
 		case policy:
 		case strings.HasPrefix(c.Field, "allow_") && !on, strings.HasPrefix(c.Field, "deny_") && on:
 			text = "requests that need the old " + c.Field + " fail from now on"
-			users = append(x.feeding(s.Place), x.after.receivers.at(s.Place, everything...)...)
+			users = append(x.feeding(s.Place, subjects), x.after.receivers.at(s.Place, everything...)...)
 		}
 		if text == "" || slices.ContainsFunc(items, func(i apply.Item) bool { return i.Text == prefix+text }) {
 			continue
 		}
 		text = prefix + text
 		if users == nil {
-			users = x.feeding(s.Place)
+			users = x.feeding(s.Place, subjects)
 		}
 		isLimit := strings.HasPrefix(c.Field, "max_") || strings.HasPrefix(c.Field, "discard")
 		for _, e := range slice.Filter(users, func(e end) bool { return isLimit && e.profile == "" && e.Place != s.Place }) {
@@ -104,13 +108,13 @@ func (x *comparison) newSettings(s *Store) []resources.Change {
 	return resources.Diff(was, x.Next.configAt(s.Place))
 }
 
-// feeding returns the senders whose messages a stream stores. A sender does not learn that a copy was refused, so for a stream with
-// copies it also returns the receivers.
-func (x *comparison) feeding(stream travel.Place) []end {
-	origins := x.after.Origins(stream, everything...)
+// feeding returns the senders whose messages a stream stores under some subjects. A sender does not learn that a copy was refused, so for
+// a stream with copies it also returns the receivers.
+func (x *comparison) feeding(stream travel.Place, subjects []subject.Pattern) []end {
+	origins := x.after.Origins(stream, subjects...)
 	found := x.after.sending(origins)
 	if slices.ContainsFunc(origins, func(v travel.View) bool { return !keepsReply(v) }) {
-		found = append(found, x.after.receiving(stream, everything)...)
+		found = append(found, x.after.receiving(stream, subjects)...)
 	}
 	return found
 }

@@ -189,42 +189,49 @@ func (b *backlog) doubled(found *findings) {
 // crowdedOut is about the messages that a stream deletes to make room for the copies. No server tells what a source has missed while it was
 // away, so the figure counts all of its origin, and consent is needed only for what it seems to have missed.
 func (b *backlog) crowdedOut(found *findings) {
-	all := func(r route) uint64 { return r.brought(r.backward(everything)).N }
-	most := b.displaced(func(r route) (uint64, bool) { return all(r), false })
+	most := b.displaced(route.load)
 	if most == 0 {
 		return
 	}
-	likely := b.displaced(func(r route) (uint64, bool) {
-		if !r.links[0].resumes() || !r.all(link.hasOwnSubjects) {
-			return all(r), false
-		}
-		return min(all(r), r.links[0].missed()), true
-	})
+	likely := b.displaced(route.missedLoad)
 	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
 	found.count(cause, harmIf(likely > 0), Amount{N: most, Bound: true}, "message", "to make room for the new copies, it deletes %s")
 }
 
-// displaced counts the stored messages that the stream's limits delete. brings says how many copies a route brings, and whether they
-// are newer than all stored messages of their subjects. A limit for each subject exists to let those replace the older ones.
-func (b *backlog) displaced(brings func(route) (n uint64, areNewer bool)) uint64 {
+// load is what a route brings in this run.
+type load struct {
+	messages, bytes uint64
+	isNewer         bool // than all stored messages of its subjects. A limit for each subject exists to let it replace those.
+}
+
+func (r route) load() load {
+	n := r.brought(r.backward(everything)).N
+	return load{messages: n, bytes: r.origin.Bytes + n*sourceHeader}
+}
+
+func (r route) missedLoad() load {
+	if !r.links[0].resumes() || !r.all(link.hasOwnSubjects) {
+		return r.load()
+	}
+	messages, bytes := r.links[0].missed()
+	return load{messages, bytes, true}
+}
+
+// displaced counts the stored messages that the stream's limits delete for the loads of its routes.
+func (b *backlog) displaced(loadOf func(route) load) uint64 {
 	var arriving, bytes, lost uint64
 	for _, r := range b.origins() {
-		if len(r.links) == 0 || !r.links[0].begins() {
+		if len(r.links) == 0 || !r.links[0].begins() || r.load().messages == 0 {
 			continue
 		}
-		n, areNewer := brings(r)
-		if n == 0 {
+		l := loadOf(r)
+		if l.messages == 0 {
 			continue
 		}
-		arriving += n
-		bytes += n * sourceHeader
-		if areNewer {
-			bytes += n * (r.origin.Bytes / r.origin.Messages)
-		} else {
-			bytes += r.origin.Bytes
-		}
-		if resources.Number(b.Next()["max_msgs_per_subject"]) > 0 && !areNewer {
-			lost += min(n, b.stored(r.forward(r.origin.families(everything, nil)), nil).N)
+		arriving += l.messages
+		bytes += l.bytes
+		if resources.Number(b.Next()["max_msgs_per_subject"]) > 0 && !l.isNewer {
+			lost += min(l.messages, b.stored(r.forward(r.origin.families(everything, nil)), nil).N)
 		}
 	}
 	excess := func(limit string, total uint64) uint64 {

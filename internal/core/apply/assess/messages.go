@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/nats/renaming"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // This file begins the one question about stored messages: who had a message, who was owed it, and who gets it now?
@@ -46,8 +47,9 @@ type backlog struct {
 	links         []link   // those that lead into it
 	copier        *backlog // a stream whose source or mirror reads it after the run, or nil
 	transforms    []renaming.Rename
-	routes        []route     // see [backlog.origins]
-	wantsMore     func() bool // [backlog.gainsInterest], asked once
+	routes        []route           // see [backlog.origins]
+	mayHave       []subject.Pattern // see [backlog.mayHold]
+	wantsMore     func() bool       // [backlog.gainsInterest], asked once
 	deliveries    []delivery
 	made          map[string]*Consumer            // each consumer by its name, and one of each line by the line's name
 	holders       map[string]map[string]*Consumer // see ofHolder

@@ -3,7 +3,7 @@ package assess
 import (
 	"slices"
 
-	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
@@ -20,14 +20,19 @@ func (k link) startsLate() bool { return k.mayStartLate() && (!k.returns || k.to
 // resumes reports whether a link that returns goes on after its last copy.
 func (k link) resumes() bool { return k.returns && k.hasCopied && k.is }
 
-// missed estimates the messages that a link with its own subjects has yet to copy. It has passed one sequence for each copy in the stream,
-// unless it has once copied some twice.
-func (k link) missed() uint64 {
-	copies := k.to.stored(k.from.mayHold(), nil)
-	if copies.Bound || k.from.Created.After(k.to.Newest) {
-		return k.from.Messages
+// missed returns what a link with its own subjects has yet to copy. It has passed one sequence for each copy in the stream, unless it has
+// once copied some twice. A copy that is older than the origin is from an earlier stream, and so tells nothing.
+func (k link) missed() (messages, bytes uint64) {
+	var copies uint64
+	if n := k.to.stored(k.from.mayHold(), nil); !n.Bound && !k.from.Created.After(k.to.Oldest) {
+		copies = n.N
 	}
-	return k.from.Last - min(k.from.Last, copies.N)
+	messages = min(k.from.Messages, k.from.Last-min(k.from.Last, copies))
+	if copies == k.to.Messages && k.from.hasRemovedNone() { // in the end the stream has at most what the origin has
+		all := k.from.Bytes + k.from.Messages*sourceHeader
+		return messages, all - min(all, k.to.Bytes)
+	}
+	return messages, k.from.Bytes + messages*sourceHeader
 }
 
 // withReturns marks the links that return. One that may copy its messages again becomes two, a former one and a new one.
@@ -71,13 +76,17 @@ func (k link) limitExplainsGaps() bool {
 	if limit <= 0 || deletesOtherwise || k.to.subjects() == nil || !k.hasOwnSubjects() {
 		return false
 	}
+	isCountable := k.from.subjects() != nil && k.from.hasRemovedNone()
 	var replaced uint64
 	for _, h := range k.to.subjects().Overlapping(everything...) {
 		if h.messages < uint64(limit) {
 			continue
 		}
-		originals := k.from.stored([]subject.Pattern{h.subject}, nil).N
-		if originals == 0 || !k.from.hasRemovedNone() { // nothing tells how many it has replaced
+		var originals uint64
+		if isCountable {
+			originals = k.from.stored([]subject.Pattern{h.subject}, nil).N
+		}
+		if originals == 0 { // nothing tells how many it has replaced
 			return true
 		}
 		replaced += originals - min(originals, h.messages)
@@ -89,12 +98,15 @@ func (b *backlog) hasRemovedNone() bool { return b.First <= 1 && b.Gaps == 0 }
 
 // hasOwnSubjects reports whether the copies of a link keep their subjects, and no other message of the stream has one of those.
 func (k link) hasOwnSubjects() bool {
-	others := k.to.pastSubjects()
-	for _, other := range slice.Filter(k.to.links, func(other link) bool { return !other.equals(k) }) {
-		others = slices.Concat(others, route{links: []link{other}}.forward(other.from.mayHold()))
+	if !(route{links: []link{k}}).keepsSubjects() || subject.AnyOverlap(k.from.mayHold(), k.to.pastSubjects()) {
+		return false
 	}
-	return route{links: []link{k}}.keepsSubjects() && !subject.AnyOverlap(k.from.mayHold(), others)
+	return !slices.ContainsFunc(k.to.links, func(other link) bool {
+		return !other.equals(k) && subject.AnyOverlap(k.from.mayHold(), other.mayBring())
+	})
 }
+
+func (k link) mayBring() []subject.Pattern { return route{links: []link{k}}.forward(k.from.mayHold()) }
 
 // lacksNoCopy reports whether the stream has each message of the origin, or as many of its subject as its limit allows.
 func (k link) lacksNoCopy() bool {
@@ -126,8 +138,18 @@ func (b *backlog) pastSubjects() (subjects []subject.Pattern) {
 
 // mayHold returns patterns for the subjects of all messages that the stream has stored.
 func (b *backlog) mayHold() []subject.Pattern {
-	if len(b.links) == 0 && b.transforms == nil {
-		return b.pastSubjects()
+	if b.mayHave != nil {
+		return b.mayHave
 	}
-	return everything
+	b.mayHave = everything // for a route that leads back to the stream
+	if slices.ContainsFunc(b.pastSettings(), copiesExternal) {
+		return b.mayHave
+	}
+	own := b.pastSubjects()
+	subjects := append(renamed(own, b.transforms), own...)
+	for _, k := range b.links {
+		subjects = append(subjects, k.mayBring()...)
+	}
+	b.mayHave = sorted.Set(subjects)
+	return b.mayHave
 }
