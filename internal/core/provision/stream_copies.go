@@ -52,17 +52,19 @@ func (p *planner) refuseCycles() {
 	}
 }
 
-// meetsAgain walks from a stream to its origins as a server does, and returns the one at which that gives up, or "".
+// meetsAgain walks from a stream to its origins as a server does, and returns the one at which that gives up, or "". A server visits
+// a stream once for each route, so their number can grow exponentially. Beyond mostVisits, the verdict is left to it.
 func meetsAgain(start string, configs map[string]resources.Config) string {
+	const mostVisits = 100_000
 	visited := map[string]bool{}
-	for queue := []string{start}; len(queue) > 0; queue = queue[1:] {
+	for queue := []string{start}; len(queue) > 0 && len(queue) < mostVisits; queue = queue[1:] {
 		visited[queue[0]] = true
 		config := configs[queue[0]]
 		for _, origin := range jsplan.Origins(config) {
 			switch {
 			case configs[origin] == nil:
 			case !visited[origin]:
-				queue = slice.AppendNew(queue, origin)
+				queue = append(queue, origin)
 			case config["mirror"] != nil || hasPlainSource(config, origin):
 				return origin
 			}
