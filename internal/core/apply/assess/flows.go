@@ -25,6 +25,7 @@ type comparison struct {
 	before, after *side
 	notes         map[note][]string             // the profiles that each is about
 	silent        map[end][]subject.Pattern     // see unwritten
+	had           map[owner][]travel.View       // the origins of all that a receiver had
 	captured      func() *subject.Table[*Store] // [Change.capturing], asked once
 }
 
@@ -43,7 +44,7 @@ func (c Change) Flows() ([]apply.Item, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &comparison{c, before, after, map[note][]string{}, map[end][]subject.Pattern{}, sync.OnceValue(c.capturing)}
+	x := &comparison{c, before, after, map[note][]string{}, map[end][]subject.Pattern{}, map[owner][]travel.View{}, sync.OnceValue(c.capturing)}
 	for _, e := range after.receivers.all {
 		x.gained(e)
 		x.unfed(e)
@@ -162,11 +163,14 @@ func (x *comparison) gained(e end) {
 		return
 	}
 	newStream := e.Stream != "" && x.before.Streams[e.Place] == nil
-	own := x.before.own[owner{e.Place, e.profile, subject.Sub}]
-	newToProfile := x.after.only(origins, x.before.Origins(e.Place, own...))
+	at := owner{e.Place, e.profile, subject.Sub}
+	if x.had[at] == nil {
+		x.had[at] = x.before.Origins(e.Place, x.before.own[at]...)
+	}
+	newToProfile := x.after.only(origins, x.had[at])
 	newToLine := newToProfile
-	if !slices.Contains(own, e.subject) {
-		newToLine = x.after.only(origins, x.before.Origins(e.Place, append(slices.Clip(own), e.subject)...))
+	if !slices.Contains(x.before.own[at], e.subject) {
+		newToLine = x.after.only(origins, slices.Concat(x.had[at], x.before.Origins(e.Place, e.subject)))
 	}
 	for _, f := range newToLine {
 		if !newStream || f.takes(travel.Import, travel.Service) {
