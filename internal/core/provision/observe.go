@@ -4,7 +4,10 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
@@ -76,18 +79,23 @@ func (c *Conn) lister(stream string) jsapi.Lister {
 	}}
 }
 
-// finder returns the sequence of the first message that fits a request.
-type finder func(request map[string]any) (uint64, error)
+// finder returns the first message that fits a request.
+type finder func(request map[string]any) (foundMessage, error)
+
+type foundMessage struct {
+	Seq     uint64
+	Headers []byte `json:"hdrs"`
+}
 
 // search calls do, unless the messages of a stream cannot be read, or one might be too large for a leaf node connection on the way.
 func (s *Session) search(ctx context.Context, account, stream string, do func(finder)) {
 	requests := []string{"STREAM.MSG.GET." + stream, "STREAM.INFO." + stream}
 	with := func(c *Conn) error {
 		if c.lister(stream).CanGet(ctx) {
-			do(func(request map[string]any) (uint64, error) {
-				var found struct{ Message struct{ Seq uint64 } }
+			do(func(request map[string]any) (foundMessage, error) {
+				var found struct{ Message foundMessage }
 				err := c.api(ctx, requests[0], request, &found)
-				return found.Message.Seq, err
+				return found.Message, err
 			})
 		}
 		return nil
@@ -106,8 +114,21 @@ func (s *Session) search(ctx context.Context, account, stream string, do func(fi
 
 // FirstSince returns the sequence of a stream's first message since a time, or 0 if that is not known.
 func (s *Session) FirstSince(ctx context.Context, account, stream string, since time.Time) (first uint64) {
-	s.search(ctx, account, stream, func(find finder) { first, _ = find(map[string]any{"start_time": since}) })
+	s.search(ctx, account, stream, func(find finder) {
+		m, _ := find(map[string]any{"start_time": since})
+		first = m.Seq
+	})
 	return first
+}
+
+// BeginsWithoutRollup reports whether the first message of a stream is known not to be a rollup of the whole stream.
+func (s *Session) BeginsWithoutRollup(ctx context.Context, account, stream string) (known bool) {
+	s.search(ctx, account, stream, func(find finder) {
+		m, err := find(map[string]any{"seq": 1, "next_by_subj": ">"})
+		headers, _ := nats.DecodeHeadersMsg(m.Headers) // nil if it has none
+		known = err == nil && !strings.EqualFold(headers.Get(nats.MsgRollup), nats.MsgRollupAll)
+	})
+	return known
 }
 
 // Search asks for the first message of some subjects after a sequence.
@@ -131,8 +152,8 @@ func FirstAfter(ctx context.Context, s *Session, account, stream string, searche
 			requestsLeft -= len(search.Subjects)
 			firsts[i] = NoMessage
 			for _, p := range search.Subjects {
-				if seq, err := find(map[string]any{"seq": search.After + 1, "next_by_subj": p}); jsapi.CodeOf(err) != jsapi.CodeNoMessage {
-					firsts[i] = min(firsts[i], seq) // 0 after an error
+				if m, err := find(map[string]any{"seq": search.After + 1, "next_by_subj": p}); jsapi.CodeOf(err) != jsapi.CodeNoMessage {
+					firsts[i] = min(firsts[i], m.Seq) // 0 after an error
 				}
 			}
 		}

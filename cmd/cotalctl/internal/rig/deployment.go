@@ -146,6 +146,7 @@ func LoginOf(t testing.TB, file string) nats.Option {
 //	publish SUBJECT
 //	request SUBJECT [BODY]                the answer
 //	store SUBJECT…                        publish to a stream, and wait for each acknowledgement
+//	stamp SUBJECT HEADER VALUE            publish one message with a header to a stream
 //	durable STREAM NAME FILTERS [FIELDS]  create or update a consumer; FILTERS has commas, FIELDS are more settings in JSON
 //	watch BUCKET NAME KEYS                create a watcher that delivers to the user's inbox
 //	hear NAME                             the subject of the next message of that watcher
@@ -174,6 +175,9 @@ func (d *Deployment) As(user, verb string, args ...string) (string, error) {
 			}
 		}
 		return "", nil
+	case "stamp":
+		_, err := nc.RequestMsg(&nats.Msg{Subject: args[0], Header: nats.Header{args[1]: {args[2]}}}, Patience)
+		return "", err
 	case "durable":
 		fields := fmt.Sprintf(`"durable_name":%q,"ack_policy":"explicit"`, args[1])
 		return c.Create(args[0], args[1], args[2], strings.Join(append([]string{fields}, args[3:]...), ","))

@@ -26,13 +26,14 @@ func (b *backlog) ofArrivals() []apply.Item {
 	for _, k := range b.links {
 		b.ofStart(&found, k)
 	}
+	b.ofHeaders(&found)
 	b.dropped(&found)
 	b.unqueued(&found)
 	items := slice.Map(found, func(f finding) apply.Item { return f.item(apply.StoreName(b.Label)) })
 	for _, k := range slice.Filter(b.links, func(k link) bool { return k.is && !k.was && k.kind != republish }) {
 		items = append(items, k.from.takenJobs(k)...)
 	}
-	return items
+	return append(items, b.answersForOrigin()...)
 }
 
 // ofStart is about where a source begins in its origin, and where it stops.
@@ -231,7 +232,7 @@ func (b *backlog) displaced(loadOf func(route) load) uint64 {
 		arriving += l.messages
 		bytes += l.bytes
 		if resources.Number(b.Next()["max_msgs_per_subject"]) > 0 && !l.isNewer {
-			lost += min(l.messages, b.stored(r.forward(r.origin.families(everything, nil)), nil).N)
+			lost += min(l.messages, b.onSubjectsOf(r))
 		}
 	}
 	excess := func(limit string, total uint64) uint64 {
@@ -245,6 +246,12 @@ func (b *backlog) displaced(loadOf func(route) load) uint64 {
 		return b.Messages
 	}
 	return min(b.Messages, lost+excess("max_msgs", b.Messages+arriving))
+}
+
+// onSubjectsOf counts the stored messages that have a subject in common with those that a route brings.
+func (b *backlog) onSubjectsOf(r route) uint64 {
+	explained, unexplained := r.origin.storedSubjects(b.subjects() != nil)
+	return b.stored(r.forwardEach(slices.Concat(explained, unexplained)), nil).N
 }
 
 // sourceHeader is about the size of the header that a server adds to a message from a source.

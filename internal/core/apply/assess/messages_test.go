@@ -244,9 +244,9 @@ func TestLongPast(t *testing.T) {
 	}
 	const (
 		profiles = "}\nprofiles: {feed: {publish: s.>}}\n"
-		gains    = "streams: {S: {subjects: s.>}, A: {subjects: a«|, sources: S»}" + profiles
+		gains    = "streams: {S: {subjects: s.>}, A: {subjects: a«|, sources: S, duplicate_window: 0s»}" + profiles
 		crowded  = "streams: {S: {subjects: s.>}, B: {mirror: S}, C: {mirror: S}, D: {mirror: S}, E: {mirror: S}, F: {mirror: S}, " +
-			"A: {sources: [B, C, D, E«|, F»]}" + profiles
+			"A: {sources: [B, C, D, E«|, F»], duplicate_window: 0s}" + profiles
 	)
 	newer := func(c *assess.Change) { c.Stores[1].Oldest = now }
 	holds := func(stream string, stored counts) func(*assess.Change) {

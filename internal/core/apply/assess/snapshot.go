@@ -90,6 +90,7 @@ const (
 	Holds                   // whether some subjects have a message
 	FirstSince              // which message is the first since a time
 	FirstAfter              // which message of some subjects is the first after a sequence
+	RollsUp                 // whether the first message is a rollup of the whole stream
 	Helps                   // whether an advice helps
 )
 

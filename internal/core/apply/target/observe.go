@@ -63,6 +63,8 @@ func answer(ctx context.Context, q assess.Question, session *provision.Session) 
 	case assess.Holds:
 		a.None = session.HoldsNone(ctx, q.Account, q.Stream, strings.Fields(q.Subjects)) ||
 			session.HoldsOnly(ctx, q.Account, q.Stream, strings.Fields(q.Subjects), strings.Fields(q.Except))
+	case assess.RollsUp:
+		a.None = session.BeginsWithoutRollup(ctx, q.Account, q.Stream)
 	case assess.FirstSince:
 		a.First = session.FirstSince(ctx, q.Account, q.Stream, q.Since)
 	}

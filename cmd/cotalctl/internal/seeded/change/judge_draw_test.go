@@ -69,6 +69,17 @@ var judgeReroutes = []flowEditKind{
 	{"change a grant", 1, func(e *flowEdit) { e.svc.Publish = e.dice.topic() }}, // it always fits
 }
 
+// judgeMeetings add a copy that meets a setting of its origin. Few policies have one, so those tend to begin with such an edit.
+var judgeMeetings = []flowEditKind{
+	{"add a small mirror", 100, (*flowEdit).addSmallMirror},
+	{"add a source with rollups", 100, func(e *flowEdit) {
+		if e.stream.Settings[judgeRollups] != "" {
+			e.addSource()
+		}
+	}},
+	{"change a grant", 1, func(e *flowEdit) { e.svc.Publish = e.dice.topic() }}, // it always fits
+}
+
 // judgeCalls can stop a client whose own lines stay.
 var judgeCalls = []flowEditKind{
 	{"limit a login", 100, (*flowEdit).limitLogin},
@@ -79,6 +90,9 @@ var judgeCalls = []flowEditKind{
 		}
 	}},
 }
+
+// judgeRollups is the setting of the streams to which the writer sends some messages that replace all earlier ones.
+const judgeRollups = "allow_rollup_hdrs"
 
 // judgeFirst draws a first policy. Its streams may be in memory, and a service may read one with a library that names no consumer.
 func (d *flowDice) judgeFirst() flowPolicy {
@@ -95,6 +109,10 @@ func (d *flowDice) judgeFirst() flowPolicy {
 		if p.Streams[1].Settings["retention"] == "limits" && d.chance(20) {
 			p.Services[2].Lines = nil
 			p.Services[2].Keys = map[string]string{"read": p.Streams[1].Name}
+		}
+		if d.chance(15) {
+			p.Streams[0].Settings[judgeRollups] = "true"
+			p.Streams[1].Settings[judgeRollups] = "true"
 		}
 		if !p.valid() {
 			continue
@@ -154,6 +172,16 @@ func (e *flowEdit) addMirror() {
 	mirror := e.newCopy()
 	mirror.Settings["mirror"] = e.stream.Name
 	e.addStream(mirror, 40)
+}
+
+// addSmallMirror mirrors the stream of which the service gets single messages.
+func (e *flowEdit) addSmallMirror() {
+	if origin := e.svc.Keys["read"]; origin != "" {
+		mirror := e.newCopy()
+		mirror.Settings["mirror"] = origin
+		mirror.Settings["max_msgs"] = changePick(e.dice.changeDice, "2", "500")
+		e.addStream(mirror, 0)
+	}
 }
 
 func (e *flowEdit) addSource() {

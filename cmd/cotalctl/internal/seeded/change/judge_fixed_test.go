@@ -22,6 +22,7 @@ func TestJudgeFixed(t *testing.T) {
 		sourced   = "S t.1; J t.2 t.3 t.4 sources=[S] retention=workqueue; "
 		unsourced = "S t.1; J t.2 t.3 t.4 retention=workqueue; "
 		halfRead  = "S t.1; R old subject_transform={src:~old,~dest:~t.1}; J t.2 t.3 t.4 sources=[%s] retention=workqueue; a J! t.1"
+		rollups   = "S t.1 allow_rollup_hdrs=true; U t.2; T sources=[%s] allow_rollup_hdrs=true; a T!"
 		feeds     = "S t.1 t.2 retention=interest " + republish + "; F r.1 r.2; f F!; "
 	)
 	for name, tt := range map[string]struct {
@@ -56,7 +57,10 @@ func TestJudgeFixed(t *testing.T) {
 		"an heir had the subject of other messages": {judgeRepeated, []string{"S t.1 t.2 " + republish + "; F r.1 r.2; a F!; b F! r.1",
 			"S old; F r.1 r.2 t.1 t.2; a F!; b F! t.2", "S t.1 t.2; F r.1 r.2; a F! r.1; b S! t.2"}},
 		"a subject moves to a smaller limit": {judgeStopped, []string{plain + "T t.3 max_msg_size=200; a S", "S t.1; T t.2 t.3 max_msg_size=200; a S"}},
-		"a worker has two heirs":             {judgeRepeated, []string{plain + "a S!", plain + "b S! t.1; c S! t.2"}},
+		"a source returns to last values": {judgeDeleted, []string{plain + "L t.3 sources=[S] max_msgs_per_subject=1; a S",
+			plain + "L t.3 max_msgs_per_subject=1; a S", plain + "L t.3 sources=[S] max_msgs_per_subject=1; a S"}},
+		"a source brings a rollup": {judgeDeleted, []string{fmt.Sprintf(rollups, "U"), fmt.Sprintf(rollups, "S,~U")}},
+		"a worker has two heirs":   {judgeRepeated, []string{plain + "a S!", plain + "b S! t.1; c S! t.2"}},
 		"an archive follows a rename": {judgeDoubled, []string{plain + "A sources=[S]; a S!",
 			"S old; T t.1 t.2 sources=[S]; A sources=[T]; a T!"}},
 	} {

@@ -80,11 +80,11 @@ type judgeOutcome struct {
 	kept      judgeStored     // before any service reads
 	early     int             // how many of got came before the held jobs timed out
 	got       []judgeDelivery
-	fresh     int         // the first number that is published after the run
-	tapped    []int       // the numbers that the tap gets from the run on
-	refused   []int       // the numbers that no stream has accepted
-	withFresh judgeStored // after the services have read those
-	unwanted  judgeStored // in the control, what is left in an interest stream after every consumer has read it
+	fresh     int            // the first number that is published after the run
+	tapped    []judgeMessage // what the tap gets from the run on
+	refused   []int          // the numbers that no stream has accepted
+	withFresh judgeStored    // after the services have read those
+	unwanted  judgeStored    // in the control, what is left in an interest stream after every consumer has read it
 	calls     map[judgeCall]bool
 }
 
@@ -150,14 +150,14 @@ func (s *judgeStage) login(service flowService) *changeConn {
 	return s.target.dial(s.target.login(s.target.read(files[0])))
 }
 
-// openTap returns the numbers that the tap has got so far, and connects it with the policy in force.
-func (s *judgeStage) openTap() (numbers []int) {
+// openTap returns what the tap has got so far, and connects it with the policy in force.
+func (s *judgeStage) openTap() (got []judgeMessage) {
 	if s.tap != nil {
 		s.tap.alive() // the answer comes after its messages
 		s.tap.nc.Close()
 		for len(s.tap.got) > 0 {
 			m := <-s.tap.got
-			numbers = append(numbers, s.read(m.Subject, m.Data).number)
+			got = append(got, s.read(m.Subject, m.Data))
 		}
 	}
 	s.tap = s.login(s.policy.tap())
@@ -165,7 +165,7 @@ func (s *judgeStage) openTap() (numbers []int) {
 		s.tap.subscribe(subject)
 	}
 	s.tap.flush()
-	return slices.DeleteFunc(numbers, func(n int) bool { return n == judgeEmpty })
+	return slices.DeleteFunc(got, func(m judgeMessage) bool { return m.number == judgeEmpty })
 }
 
 func (s *judgeStage) startServices(calls map[judgeCall]bool) {
@@ -195,6 +195,12 @@ func (p flowPolicy) written() []string {
 	return slices.DeleteFunc(p.subjects(), func(subject string) bool { return !strings.HasPrefix(subject, "t.") })
 }
 
+func (p flowPolicy) rollsUp(subject string) bool {
+	return slices.ContainsFunc(p.Streams, func(s changeStore) bool {
+		return s.Settings[judgeRollups] != "" && slices.Contains(s.Subjects, subject)
+	})
+}
+
 // traffic publishes, and lets each service process all, some or none of what waits. It may leave the last one unacknowledged.
 func (s *judgeStage) traffic(step judgeStep) {
 	d := &changeDice{Rand: rand.New(rand.NewPCG(step.traffic, 0))}
@@ -207,7 +213,12 @@ func (s *judgeStage) traffic(step judgeStep) {
 	text := "published:"
 	for range min(len(subjects), 1) * changePick(d, 0, 6, 10, 14, 18) {
 		subject := changePick(d, subjects...)
-		s.publish(subject, nil)
+		var header nats.Header
+		if s.policy.rollsUp(subject) && d.chance(15) {
+			header = nats.Header{nats.MsgRollup: {nats.MsgRollupAll}}
+			text += " as a rollup"
+		}
+		s.publish(subject, header)
 		text += fmt.Sprintf(" %d on %s,", s.published, subject)
 	}
 	s.note("%s", text)
@@ -386,7 +397,25 @@ func (s *judgeStage) finish(step judgeStep, old flowPolicy, o *judgeOutcome) {
 	o.tapped = append(o.tapped, s.openTap()...)
 	for _, service := range s.policy.Services {
 		s.call(service, o.calls)
+		s.getDirectly(service, old, o.calls)
 	}
+}
+
+// getDirectly lets a reader get the oldest message of its stream. It does so many times, because a mirror answers in turns with its origin.
+// A mirror that kept less before the step may begin to fail at any time.
+func (s *judgeStage) getDirectly(service flowService, old flowPolicy, calls map[judgeCall]bool) {
+	stream, _ := s.state().named(service.Keys["read"])
+	c := s.workers[service.ID]
+	wasUnsure := slices.ContainsFunc(old.Streams, func(m changeStore) bool { return m.Settings["mirror"] != "" && !old.keepsAll(m.Name) })
+	if stream.StreamInfo == nil || stream.State.Msgs == 0 || c == nil || wasUnsure {
+		return
+	}
+	get := changeRequest{"$JS.API.DIRECT.GET." + stream.name(), fmt.Sprintf(`{"seq":%d}`, stream.State.FirstSeq)}
+	fails := func(get changeRequest) bool {
+		answer := c.ask(get)[0]
+		return answer == nil || answer.Header.Get("Status") != ""
+	}
+	calls[judgeCall{service.ID, "get from " + stream.name()}] = !slices.ContainsFunc(slices.Repeat([]changeRequest{get}, 30), fails)
 }
 
 // timeOutJobs does at once what the end of ack_wait would do.

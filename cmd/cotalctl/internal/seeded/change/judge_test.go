@@ -204,8 +204,7 @@ func (c *judgeCourt) judge(s *judgeStage, name string, step judgeStep, trial jud
 			s.fail("not named: "+h.kind.name+", by "+step.kind, "%s", h.what)
 		case h.kind == judgeRepeated && !slices.ContainsFunc(naming, h.namesReader):
 			s.fail("the reader of a repeat is not named, by "+step.kind, "%s", h.what)
-		case h.needsConsent && (!step.reverts || h.isRecent) && !slices.ContainsFunc(naming, changeItem.needsForce),
-			h.kind == judgeDeleted && !slices.ContainsFunc(naming, changeItem.needsForce):
+		case h.needsConsent && (!step.reverts || h.isRecent) && !slices.ContainsFunc(naming, changeItem.needsForce):
 			s.fail(h.kind.name+" without consent, by "+step.kind, "%s", h.what)
 		case h.kind == judgeRepeated && advised != "" && slices.Contains(h.names[1:], advised):
 			s.fail("the advised line does not help", "%s", h.what)
@@ -296,6 +295,10 @@ func (d *judgeDraw) step(policy flowPolicy, last changeResult) (judgeStep, bool)
 	reroutes := slices.ContainsFunc(judgeReroutes, func(edit flowEditKind) bool { return edit.kind == d.last.kind })
 	if reroutes && d.chance(50) {
 		lists = [][]flowEditKind{judgeReroutes}
+	}
+	canMeet := strings.Contains(policy.yaml(), judgeRollups) || strings.Contains(policy.yaml(), "read: ")
+	if canMeet && len(d.previous) == 0 && d.chance(50) {
+		lists = [][]flowEditKind{judgeMeetings}
 	}
 	revertChance := 15
 	if reroutes || d.last.brief { // the way back may be more than the old state

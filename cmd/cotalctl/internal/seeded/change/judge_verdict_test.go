@@ -138,11 +138,25 @@ func (t judgeTrial) deleted() (found []judgeHarm) {
 	for _, stream := range sorted.Keys(t.control.kept) {
 		for _, m := range t.control.kept[stream] {
 			if t.changed.kept.times(stream, m.number)+t.control.unwanted.times(stream, m.number) == 0 {
-				found = append(found, judgeHarm{kind: judgeDeleted, what: m.in(stream), names: []string{stream, stream + "/"}})
+				found = append(found, judgeHarm{kind: judgeDeleted, what: m.in(stream), names: []string{stream, stream + "/"},
+					needsConsent: !t.isSuperseded(stream, m), isRecent: true})
 			}
 		}
 	}
 	return found
+}
+
+// isSuperseded reports whether a source that returns has brought a newer message in the place of one of its own copies, as the stream's
+// unchanged limit for each subject asks.
+func (t judgeTrial) isSuperseded(stream string, m judgeMessage) bool {
+	const limit = "max_msgs_per_subject"
+	was, _ := t.control.policy.stream(stream)
+	is, _ := t.changed.policy.stream(stream)
+	isNewer := func(other judgeMessage) bool { return other.subject == m.subject && other.number > m.number }
+	returns := slices.ContainsFunc(flowWithout(is.origins(), was.origins()...), func(origin string) bool {
+		return slices.ContainsFunc(t.changed.kept[origin], isNewer)
+	})
+	return was.Settings[limit] != "" && is.Settings[limit] == was.Settings[limit] && returns && slices.ContainsFunc(t.changed.kept[stream], isNewer)
 }
 
 // undelivered is about what a service gets only without the change.
@@ -207,8 +221,12 @@ func (t judgeTrial) repeated() (found []judgeHarm) {
 			continue
 		}
 		present := slice.Filter(forerunners, t.control.selects)
+		wasOwed := func(p judgeDelivery) bool { // the stream has a second copy, which the forerunner would get without the change
+			owed := judgeCount(t.control.got, func(c judgeDelivery) bool { return c.number == d.number && c.consumer == p.consumer })
+			return p.service != d.service && p.stream() == d.stream() && times <= owed
+		}
 		switch {
-		case len(forerunners) == 0:
+		case len(forerunners) == 0, slices.ContainsFunc(present, wasOwed):
 			harm.kind = judgeTwice
 			harm.names = append(harm.names, d.stream(), t.changed.profile(d.service))
 			harm.profile = t.changed.profile(d.service)
@@ -261,8 +279,8 @@ func (o *judgeOutcome) delivered(stream string, number int) (most int) {
 
 // tapped is about a subscriber that gets a message more often than without the change. It has had each message when that was published.
 func (t judgeTrial) tapped() (found []judgeHarm) {
-	for _, number := range sorted.Set(t.changed.tapped) {
-		same := func(n int) bool { return n == number }
+	for _, number := range t.changed.tappedNumbers() {
+		same := func(m judgeMessage) bool { return m.number == number }
 		harm := judgeHarm{kind: judgeReplayed, what: judgeMessage{number: number}.in(judgeTap), names: []string{judgeTap}, needsConsent: true}
 		usual := judgeCount(t.control.tapped, same)
 		if number >= t.changed.fresh {
@@ -277,23 +295,26 @@ func (t judgeTrial) tapped() (found []judgeHarm) {
 	return found
 }
 
-// untapped is about a subscriber that keeps its lines, and gets a new message less often than without the change.
+// untapped is about a subscriber that keeps its lines, and misses a new message on a subject on which it gets it without the change.
 func (t judgeTrial) untapped() (found []judgeHarm) {
 	if !slices.Equal(t.control.policy.tapped(), t.changed.policy.tapped()) {
 		return nil
 	}
-	for _, number := range sorted.Set(t.control.tapped) {
-		same := func(n int) bool { return n == number }
-		if judgeCount(t.changed.tapped, same) < judgeCount(t.control.tapped, same) && !slices.Contains(t.changed.refused, number) {
-			found = append(found, judgeHarm{kind: judgeStarved, what: judgeMessage{number: number}.in(judgeTap), profile: judgeTap})
+	for _, m := range t.control.tapped {
+		if !slices.Contains(t.changed.tapped, m) && !slices.Contains(t.changed.refused, m.number) {
+			found = append(found, judgeHarm{kind: judgeStarved, what: m.in(judgeTap), profile: judgeTap})
 		}
 	}
 	return found
 }
 
+func (o *judgeOutcome) tappedNumbers() []int {
+	return sorted.Set(slice.Map(o.tapped, func(m judgeMessage) int { return m.number }))
+}
+
 // keepsAll reports whether a declared stream stores each new message, until a service has processed it.
-func (o *judgeOutcome) keepsAll(name string) bool {
-	s, declared := o.policy.stream(name)
+func (p flowPolicy) keepsAll(name string) bool {
+	s, declared := p.stream(name)
 	return declared && s.Settings["retention"] == "limits" && !strings.Contains(s.yaml(), "max_")
 }
 
@@ -303,7 +324,7 @@ func (t judgeTrial) unfed() (found []judgeHarm) {
 		is, _ := t.changed.policy.stream(was.Name)
 		for _, m := range t.control.withFresh[was.Name] {
 			missed := m.number >= t.control.fresh && t.changed.withFresh.times(was.Name, m.number) == 0
-			if missed && is.yaml() == was.yaml() && t.changed.keepsAll(was.Name) && !slices.Contains(t.changed.refused, m.number) {
+			if missed && is.yaml() == was.yaml() && t.changed.policy.keepsAll(was.Name) && !slices.Contains(t.changed.refused, m.number) {
 				found = append(found, judgeHarm{kind: judgeStarved, what: m.in(was.Name), names: []string{was.Name}})
 			}
 		}
@@ -324,7 +345,7 @@ func (t judgeTrial) unqueued() (found []judgeHarm) {
 		if was.Settings["retention"] != "workqueue" || is.yaml() != was.yaml() || strings.Contains(is.yaml(), "max_") {
 			continue
 		}
-		for _, number := range sorted.Set(t.changed.tapped) {
+		for _, number := range t.changed.tappedNumbers() {
 			isNew := number >= t.changed.fresh && !slices.Contains(t.changed.refused, number)
 			if isNew && t.control.queued(was.Name, number) && !t.changed.queued(was.Name, number) {
 				harm := judgeHarm{kind: judgeStarved, what: judgeMessage{number: number}.in(was.Name), names: []string{was.Name, was.Name + "/"}}
@@ -340,7 +361,7 @@ func (t judgeTrial) uncopied() (found []judgeHarm) {
 	for _, s := range t.changed.policy.Streams {
 		for _, origin := range s.origins() {
 			for _, m := range t.changed.withFresh[origin] {
-				if m.number >= t.changed.fresh && t.changed.keepsAll(s.Name) && t.changed.withFresh.times(s.Name, m.number) == 0 {
+				if m.number >= t.changed.fresh && t.changed.policy.keepsAll(s.Name) && t.changed.withFresh.times(s.Name, m.number) == 0 {
 					found = append(found, judgeHarm{kind: judgeStarved, what: m.in(s.Name), names: []string{s.Name, origin}})
 				}
 			}
