@@ -109,6 +109,7 @@ func (d *flowDice) judgeFirst() flowPolicy {
 		if p.Streams[1].Settings["retention"] == "limits" && d.chance(20) {
 			p.Services[2].Lines = nil
 			p.Services[2].Keys = map[string]string{"read": p.Streams[1].Name}
+			p.Streams[1].Settings["allow_direct"] = "true"
 		}
 		if d.chance(15) {
 			p.Streams[0].Settings[judgeRollups] = "true"

@@ -250,11 +250,11 @@ func (o *judgeOutcome) gotEarly(d judgeDelivery) bool {
 }
 
 func (t judgeTrial) doubled() (found []judgeHarm) {
-	for _, looks := range [][2]judgeStored{{t.control.kept, t.changed.kept}, {t.control.withFresh, t.changed.withFresh}} {
-		for _, stream := range sorted.Keys(looks[1]) {
-			for _, m := range looks[1][stream] {
+	for _, stored := range []judgeStored{t.changed.kept, t.changed.withFresh} {
+		for _, stream := range sorted.Keys(stored) {
+			for _, m := range stored[stream] {
 				known := slices.ContainsFunc(found, func(h judgeHarm) bool { return h.what == m.in(stream) })
-				if !known && looks[1].times(stream, m.number) > max(1, looks[0].times(stream, m.number), t.control.delivered(stream, m.number)) {
+				if !known && stored.times(stream, m.number) > max(1, t.control.copies(stream, m.number)) {
 					harm := judgeHarm{kind: judgeDoubled, what: m.in(stream), names: []string{stream}}
 					harm.needsConsent = m.number < t.changed.fresh
 					if !harm.needsConsent {
@@ -268,13 +268,23 @@ func (t judgeTrial) doubled() (found []judgeHarm) {
 	return found
 }
 
-// delivered says how often one consumer of a stream has got a message, at most. The stream may have deleted those copies since.
-func (o *judgeOutcome) delivered(stream string, number int) (most int) {
-	copies := slice.Filter(o.got, func(d judgeDelivery) bool { return d.number == number && d.stream() == stream })
-	for _, ofOne := range slice.Group(copies, func(d judgeDelivery) string { return d.consumer }) {
-		most = max(most, len(ofOne))
+// copies says how many copies of a message a stream was seen to have, under all subjects. It may have deleted some as processed.
+func (o *judgeOutcome) copies(stream string, number int) (n int) {
+	views := [][]judgeMessage{o.kept[stream], o.withFresh[stream]}
+	delivered := slice.Filter(o.got, func(d judgeDelivery) bool { return d.stream() == stream })
+	for _, ofOne := range slice.Group(delivered, func(d judgeDelivery) string { return d.consumer }) {
+		views = append(views, slice.Map(ofOne, func(d judgeDelivery) judgeMessage { return d.judgeMessage }))
 	}
-	return most
+	most := map[judgeMessage]int{}
+	for _, view := range views {
+		for _, m := range slice.Filter(view, func(m judgeMessage) bool { return m.number == number }) {
+			most[m] = max(most[m], judgeCount(view, func(other judgeMessage) bool { return other == m }))
+		}
+	}
+	for _, times := range most {
+		n += times
+	}
+	return n
 }
 
 // tapped is about a subscriber that gets a message more often than without the change. It has had each message when that was published.
