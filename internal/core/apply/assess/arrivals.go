@@ -205,24 +205,34 @@ type load struct {
 	isNewer         bool // than all stored messages of its subjects. A limit for each subject exists to let it replace those.
 }
 
+// load counts what is stored in the origin. It is empty for a route that brings only new messages, or those of a nearer origin.
 func (r route) load() load {
-	n := r.brought(r.backward(everything)).N
+	var n uint64
+	switch {
+	case len(r.links) == 0:
+	case r.links[0].begins():
+		n = r.brought(r.backward(everything)).N
+	case r.links[0].isReleased() && r.is():
+		n = r.origin.stored(r.backward(everything), nil).N
+	}
 	return load{messages: n, bytes: r.origin.Bytes + n*sourceHeader}
 }
 
 func (r route) missedLoad() load {
-	if !r.links[0].resumes() || !r.all(link.hasOwnSubjects) {
+	first := r.links[0]
+	goesOn := first.resumes() || first.isReleased()
+	if !goesOn || !r.all(link.hasOwnSubjects) {
 		return r.load()
 	}
-	messages, bytes := r.links[0].missed()
-	return load{messages, bytes, true}
+	messages, bytes := first.missed()
+	return load{messages, bytes, !first.to.Alters(refusesPerSubject)}
 }
 
 // displaced counts the stored messages that the stream's limits delete for the loads of its routes.
 func (b *backlog) displaced(loadOf func(route) load) uint64 {
 	var arriving, bytes, lost uint64
 	for _, r := range b.origins() {
-		if len(r.links) == 0 || !r.links[0].begins() || r.load().messages == 0 {
+		if r.load().messages == 0 {
 			continue
 		}
 		l := loadOf(r)
@@ -231,7 +241,7 @@ func (b *backlog) displaced(loadOf func(route) load) uint64 {
 		}
 		arriving += l.messages
 		bytes += l.bytes
-		if resources.Number(b.Next()["max_msgs_per_subject"]) > 0 && !l.isNewer {
+		if resources.Number(b.Next()["max_msgs_per_subject"]) > 0 && !b.allows(refusesPerSubject) && !l.isNewer {
 			lost += min(l.messages, b.onSubjectsOf(r))
 		}
 	}

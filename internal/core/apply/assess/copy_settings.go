@@ -59,7 +59,7 @@ func (b *backlog) rolledUp(found *findings) {
 		return
 	}
 	for _, r := range b.origins() {
-		if len(r.links) == 0 || !r.links[0].begins() || !r.links[0].mayCarryRollups() || r.load().messages == 0 {
+		if r.load().messages == 0 || !r.links[0].mayCarryRollups() {
 			continue
 		}
 		var lost uint64

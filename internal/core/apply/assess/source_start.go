@@ -20,6 +20,26 @@ func (k link) startsLate() bool { return k.mayStartLate() && (!k.returns || k.to
 // resumes reports whether a link that returns goes on after its last copy.
 func (k link) resumes() bool { return k.returns && k.hasCopied && k.is }
 
+const refusesPerSubject = "discard_new_per_subject"
+
+// isReleased reports whether the run lifts a setting by which the stream may be refusing the next copy. All that waits behind it then arrives.
+func (k link) isReleased() bool {
+	if k.kind == republish || !k.was || !k.is {
+		return false
+	}
+	limit := func(setting string) uint64 { return uint64(max(0, resources.Number(k.to.Actual[setting]))) }
+	hasNoRoom := limit("max_msgs") > 0 && k.to.Messages >= limit("max_msgs")
+	mayHaveNoSpace := limit("max_bytes") > 0 && k.to.Bytes+k.from.Bytes+sourceHeader > limit("max_bytes")
+	switch {
+	case k.to.Actual["discard"] == "new" && k.to.Alters("discard") && (hasNoRoom || mayHaveNoSpace):
+		return true
+	case k.to.Actual[refusesPerSubject] == true && k.to.Alters(refusesPerSubject):
+		return true
+	}
+	refusedSome := lowers(resources.Change{Old: k.from.Actual[messageSize], New: k.to.Actual[messageSize]})
+	return refusedSome && lowers(resources.Change{Old: k.to.Next()[messageSize], New: k.to.Actual[messageSize]})
+}
+
 // missed returns what a link with its own subjects has yet to copy. It has passed one sequence for each copy in the stream, unless it has
 // once copied some twice. A copy that is older than the origin is from an earlier stream, and so tells nothing.
 func (k link) missed() (messages, bytes uint64) {
@@ -27,7 +47,12 @@ func (k link) missed() (messages, bytes uint64) {
 	if n := k.to.stored(k.from.mayHold(), nil); !n.Bound && !k.from.Created.After(k.to.Oldest) {
 		copies = n.N
 	}
-	messages = min(k.from.Messages, k.from.Last-min(k.from.Last, copies))
+	passed := copies
+	isOnlyFeed := k.was && len(k.to.links) == 1 && k.to.pastSubjects() == nil
+	if isOnlyFeed && copies == k.to.Messages && k.to.Last <= k.from.Last {
+		passed = k.to.Last // with those that it has deleted
+	}
+	messages = min(k.from.Messages, k.from.Last-min(k.from.Last, passed))
 	if copies == k.to.Messages && k.from.hasRemovedNone() { // in the end the stream has at most what the origin has
 		all := k.from.Bytes + k.from.Messages*sourceHeader
 		return messages, all - min(all, k.to.Bytes)
