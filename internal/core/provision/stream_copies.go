@@ -53,11 +53,11 @@ func (p *planner) refuseCycles() {
 }
 
 // meetsAgain walks from a stream to its origins as a server does, and returns the one at which that gives up, or "". A server visits
-// a stream once for each route, so their number can grow exponentially. Beyond mostVisits, the verdict is left to it.
+// a stream once for each route, so their number can grow exponentially. Once very many wait, the verdict is left to it.
 func meetsAgain(start string, configs map[string]resources.Config) string {
-	const mostVisits = 100_000
+	const mostWaiting = 100_000
 	visited := map[string]bool{}
-	for queue := []string{start}; len(queue) > 0 && len(queue) < mostVisits; queue = queue[1:] {
+	for queue := []string{start}; len(queue) > 0 && len(queue) < mostWaiting; queue = queue[1:] {
 		visited[queue[0]] = true
 		config := configs[queue[0]]
 		for _, origin := range jsplan.Origins(config) {

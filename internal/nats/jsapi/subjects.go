@@ -123,29 +123,21 @@ func (l Lister) Lacks(ctx context.Context, filter string) bool {
 // AllAmong reports whether some narrower filters are known to match all the subjects that a wide one matches. It asks for no list, so
 // it can add up only those that do not overlap.
 func (l Lister) AllAmong(ctx context.Context, wide subject.Pattern, narrower []subject.Pattern) bool {
-	if narrower == nil {
-		return false
-	}
-	whole, err := l.page(ctx, string(wide), math.MaxInt32)
-	if err != nil {
-		return false
-	}
 	var added subject.Table[subject.Pattern]
-	sum := 0
+	var sum, most int
 	for _, filter := range narrower {
 		part, err := l.page(ctx, string(filter), math.MaxInt32)
 		if err != nil {
 			return false
 		}
+		most = max(most, part.Total)
 		if added.Overlapping(filter) == nil {
 			added.Add(filter, filter)
 			sum += part.Total
 		}
-		if max(sum, part.Total) == whole.Total {
-			return true
-		}
 	}
-	return false
+	whole, err := l.page(ctx, string(wide), math.MaxInt32) // last, so that new subjects cannot hide one outside
+	return err == nil && max(sum, most) == whole.Total
 }
 
 // InParts is [Lister.FewSubjects] for each of some filters, for a caller whose whole list is too large. It leaves out a part that is too.
