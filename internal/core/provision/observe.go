@@ -68,7 +68,7 @@ func (s *Session) HoldsOnly(ctx context.Context, account, stream string, subject
 	exceeds := func(text string) bool {
 		wide := subject.Pattern(text)
 		parts := slice.Filter(patterns, func(part subject.Pattern) bool { return subject.Covers(wide, part) })
-		return !c.lister(stream).AllAmong(ctx, wide, parts)
+		return parts == nil || !c.lister(stream).AllAmong(ctx, wide, parts)
 	}
 	return err == nil && !slices.ContainsFunc(subjects, exceeds)
 }
@@ -121,14 +121,18 @@ func (s *Session) FirstSince(ctx context.Context, account, stream string, since 
 	return first
 }
 
-// BeginsWithoutRollup reports whether the first message of a stream is known not to be a rollup of the whole stream.
-func (s *Session) BeginsWithoutRollup(ctx context.Context, account, stream string) (known bool) {
+// Rollup returns the sequence of a stream's first message if that is a rollup of the whole stream. It returns NoMessage if it is none, and
+// 0 if that is not known.
+func (s *Session) Rollup(ctx context.Context, account, stream string) (seq uint64) {
 	s.search(ctx, account, stream, func(find finder) {
 		m, err := find(map[string]any{"seq": 1, "next_by_subj": ">"})
 		headers, _ := nats.DecodeHeadersMsg(m.Headers) // nil if it has none
-		known = err == nil && !strings.EqualFold(headers.Get(nats.MsgRollup), nats.MsgRollupAll)
+		seq = m.Seq
+		if err == nil && !strings.EqualFold(headers.Get(nats.MsgRollup), nats.MsgRollupAll) {
+			seq = NoMessage
+		}
 	})
-	return known
+	return seq
 }
 
 // Search asks for the first message of some subjects after a sequence.

@@ -221,7 +221,12 @@ func (r route) load() load {
 func (r route) missedLoad() load {
 	first := r.links[0]
 	goesOn := first.resumes() || first.isReleased()
-	if !goesOn || !r.all(link.hasOwnSubjects) {
+	hasOwnSubjects := goesOn && r.all(link.hasOwnSubjects)
+	isCountable := hasOwnSubjects && (first.isOnlyFeed() || first.to.hasRemovedNone())
+	switch {
+	case first.isReleased() && !first.getsRoom() && !isCountable: // few sources wait at a large message
+		return load{}
+	case !hasOwnSubjects:
 		return r.load()
 	}
 	messages, bytes := first.missed()

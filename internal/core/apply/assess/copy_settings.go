@@ -29,7 +29,7 @@ func (b *backlog) ofHeaders(found *findings) {
 	sources := slice.Filter(b.links, func(k link) bool { return k.kind == source && k.is })
 	isNew := func(k link) bool { return !k.was && !k.returns }
 	for _, k := range sources {
-		if b.allows(rollups) && k.mayCarryRollups() && (isNew(k) || b.Alters(rollups) || k.from.Alters(rollups)) {
+		if b.allows(rollups) && k.from.mayGetRollups() && (isNew(k) || b.Alters(rollups) || k.from.Alters(rollups)) {
 			say("a message of " + k.from.Label + " with the header Nats-Rollup deletes messages here too")
 		}
 		if b.allows(counters) && !k.from.allows(counters) && !k.was {
@@ -48,26 +48,34 @@ func (b *backlog) joinsPublishers(sources []link) bool {
 	return len(sources) > 1 || resources.Uncovered(own, sources[0].from.mayHold()) != ""
 }
 
-// mayCarryRollups reports whether a publisher can send a rollup into the origin, or into a stream that it copies.
-func (k link) mayCarryRollups() bool {
-	return slices.ContainsFunc(k.from.origins(), func(r route) bool { return r.origin.allows(rollups) })
+// mayGetRollups reports whether a publisher can send a rollup into the stream or into one that it copies, before the run or after it.
+func (b *backlog) mayGetRollups() bool {
+	return slices.ContainsFunc(b.origins(), func(r route) bool { return r.origin.allows(rollups) || r.origin.Actual[rollups] == true })
 }
 
-// rolledUp is about the stored rollups that a new source brings. One for a whole stream is the first message of an origin that acts on it.
+// mayHoldFullRollup reports whether the stream may have a rollup of all messages. That is its first message, if it has acted on it.
+func (b *backlog) mayHoldFullRollup() bool {
+	first := b.ask(Question{Place: b.Place, About: RollsUp})
+	if b.Actual[rollups] == true {
+		return !first.None
+	}
+	_, unexplained := b.storedSubjects(false)
+	beginsWithOne := first.First > 0 && !first.None
+	return beginsWithOne || b.mayGetRollups() || unexplained != nil
+}
+
+// rolledUp is about the stored rollups that arrive in this run.
 func (b *backlog) rolledUp(found *findings) {
 	if !b.allows(rollups) || b.Messages == 0 {
 		return
 	}
-	for _, r := range b.origins() {
-		if r.load().messages == 0 || !r.links[0].mayCarryRollups() {
-			continue
-		}
+	for _, r := range slice.Filter(b.origins(), func(r route) bool { return r.load().messages > 0 }) {
 		var lost uint64
 		switch load := r.missedLoad(); {
 		case load.messages == 0:
-		case !r.origin.allows(rollups), !r.origin.ask(Question{Place: r.origin.Place, About: RollsUp}).None:
+		case r.origin.mayHoldFullRollup():
 			lost = b.Messages
-		case !load.isNewer:
+		case r.origin.mayGetRollups() && !load.isNewer:
 			lost = b.onSubjectsOf(r)
 		}
 		cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
@@ -75,8 +83,8 @@ func (b *backlog) rolledUp(found *findings) {
 	}
 }
 
-// answersForOrigin is about a mirror that keeps less than its origin. A server lets it answer direct gets in turns with an origin that
-// allows them, whatever mirror_direct says.
+// answersForOrigin is about a mirror that keeps less than its origin. Whenever a server stores the mirror's settings, it sets
+// mirror_direct to the origin's allow_direct. The two then answer direct gets in turns.
 func (b *backlog) answersForOrigin() (items []apply.Item) {
 	for _, k := range slice.Filter(b.links, func(k link) bool { return k.kind == mirror && k.is && k.from.allows("allow_direct") }) {
 		keepsLess := b.retention() != limits
@@ -87,12 +95,20 @@ func (b *backlog) answersForOrigin() (items []apply.Item) {
 				isNews = isNews || b.Alters(setting.Key) || k.from.Alters(setting.Key)
 			}
 		}
-		if !keepsLess || !isNews {
+		if !keepsLess {
+			continue
+		}
+		profiles := k.from.directReaders(b.change.Next)
+		if !isNews && b.change.Old != nil {
+			earlier := k.from.directReaders(b.change.Old)
+			profiles = slice.Filter(profiles, func(name string) bool { return !slices.Contains(earlier, name) })
+		}
+		if !isNews && profiles == nil {
 			continue
 		}
 		item := b.item(false, resources.Change{Field: "mirror", New: k.from.Label},
-			"answers some of the direct gets for "+k.from.Label+", and those fail for a message that it has not kept; a source would answer none")
-		if profiles := k.from.directReaders(); profiles != nil {
+			"may answer some of the direct gets for "+k.from.Label+", and those fail for a message that it has not kept; a source would answer none")
+		if profiles != nil {
 			item.Stops = strings.Join(profiles, ",")
 			item.Measured = item.Text + "; that concerns " + textfmt.Some(profiles, mostNames)
 		}
@@ -101,15 +117,14 @@ func (b *backlog) answersForOrigin() (items []apply.Item) {
 	return items
 }
 
-// directReaders returns the profiles that may get single messages of the stream after the run.
-func (b *backlog) directReaders() (profiles []string) {
-	next := b.change.Next
-	for _, st := range next.Shape.Named(b.Stream) {
-		if next.account(st.Account) != b.Account {
+// directReaders returns the profiles that may get single messages of the stream in a version.
+func (b *backlog) directReaders(v *Version) (profiles []string) {
+	for _, st := range v.Shape.Named(b.Stream) {
+		if v.account(st.Account) != b.Account {
 			continue
 		}
-		for _, p := range apply.Profiles(next.Contract) {
-			for row := range next.RowsOf(p.Name) {
+		for _, p := range apply.Profiles(v.Contract) {
+			for row := range v.RowsOf(p.Name) {
 				if row.Op.Resource == st.ID && !row.Deny && getsDirectly(&row.Op) {
 					profiles = slice.AppendNew(profiles, p.Name)
 				}

@@ -24,20 +24,31 @@ const refusesPerSubject = "discard_new_per_subject"
 
 // isReleased reports whether the run lifts a setting by which the stream may be refusing the next copy. All that waits behind it then arrives.
 func (k link) isReleased() bool {
-	if k.kind == republish || !k.was || !k.is {
-		return false
-	}
+	return k.kind != republish && k.was && k.is && (k.getsRoom() || k.admitsLarger())
+}
+
+func (k link) getsRoom() bool {
 	limit := func(setting string) uint64 { return uint64(max(0, resources.Number(k.to.Actual[setting]))) }
-	hasNoRoom := limit("max_msgs") > 0 && k.to.Messages >= limit("max_msgs")
-	mayHaveNoSpace := limit("max_bytes") > 0 && k.to.Bytes+k.from.Bytes+sourceHeader > limit("max_bytes")
-	switch {
-	case k.to.Actual["discard"] == "new" && k.to.Alters("discard") && (hasNoRoom || mayHaveNoSpace):
-		return true
-	case k.to.Actual[refusesPerSubject] == true && k.to.Alters(refusesPerSubject):
-		return true
+	isFull := limit("max_msgs") > 0 && k.to.Messages >= limit("max_msgs")
+	mayLackSpace := limit("max_bytes") > 0 && k.to.Bytes+k.from.Bytes+sourceHeader > limit("max_bytes")
+	var refusing []string
+	if k.to.Actual["discard"] == "new" && (isFull || mayLackSpace) {
+		refusing = append(refusing, "discard", "max_msgs", "max_bytes")
 	}
-	refusedSome := lowers(resources.Change{Old: k.from.Actual[messageSize], New: k.to.Actual[messageSize]})
-	return refusedSome && lowers(resources.Change{Old: k.to.Next()[messageSize], New: k.to.Actual[messageSize]})
+	if k.to.Actual[refusesPerSubject] == true {
+		refusing = append(refusing, refusesPerSubject, "max_msgs_per_subject")
+	}
+	return slices.ContainsFunc(refusing, k.to.Alters)
+}
+
+func (k link) admitsLarger() bool {
+	was := k.to.Actual[messageSize]
+	return lowers(resources.Change{Old: k.from.Actual[messageSize], New: was}) && lowers(resources.Change{Old: k.to.Next()[messageSize], New: was})
+}
+
+// isOnlyFeed reports whether each sequence of the stream is a copy of this link.
+func (k link) isOnlyFeed() bool {
+	return k.was && len(k.to.links) == 1 && k.to.pastSubjects() == nil && k.to.Last <= k.from.Last
 }
 
 // missed returns what a link with its own subjects has yet to copy. It has passed one sequence for each copy in the stream, unless it has
@@ -48,8 +59,7 @@ func (k link) missed() (messages, bytes uint64) {
 		copies = n.N
 	}
 	passed := copies
-	isOnlyFeed := k.was && len(k.to.links) == 1 && k.to.pastSubjects() == nil
-	if isOnlyFeed && copies == k.to.Messages && k.to.Last <= k.from.Last {
+	if k.isOnlyFeed() && copies == k.to.Messages {
 		passed = k.to.Last // with those that it has deleted
 	}
 	messages = min(k.from.Messages, k.from.Last-min(k.from.Last, passed))

@@ -64,7 +64,8 @@ func answer(ctx context.Context, q assess.Question, session *provision.Session) 
 		a.None = session.HoldsNone(ctx, q.Account, q.Stream, strings.Fields(q.Subjects)) ||
 			session.HoldsOnly(ctx, q.Account, q.Stream, strings.Fields(q.Subjects), strings.Fields(q.Except))
 	case assess.RollsUp:
-		a.None = session.BeginsWithoutRollup(ctx, q.Account, q.Stream)
+		a.First = session.Rollup(ctx, q.Account, q.Stream)
+		a.None = a.First == provision.NoMessage
 	case assess.FirstSince:
 		a.First = session.FirstSince(ctx, q.Account, q.Stream, q.Since)
 	}

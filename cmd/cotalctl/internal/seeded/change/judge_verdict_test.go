@@ -45,7 +45,7 @@ var (
 	judgeTwice    = newJudgeKind("twice from now on", "", `twice`)
 	judgeStarved  = newJudgeKind("starved", `with the changed route`, `no longer reach|no longer gets|no profile writes|can skip|keeps no message|drops each|refuses messages`)
 	judgePassed   = newJudgeKind("passed over", `passes over FIGURE stored .* may delete`, `passes over`)
-	judgeLeftOut  = newJudgeKind("left out by a new source", "", `only what is newer`)
+	judgeLeftOut  = newJudgeKind("left out by a new source", "", `only what is newer`, `Nats-Rollup deletes`)
 	judgeStopped  = newJudgeKind("a call stops", `cannot log in again|loses subscriptions`, `.`)
 
 	judgeKinds = []*judgeKind{judgeDeleted, judgeStranded, judgeRepeated, judgeTaken, judgeDoubled, judgeReplayed, judgeStarved, judgePassed, judgeStopped}
@@ -153,7 +153,8 @@ func (t judgeTrial) isSuperseded(stream string, m judgeMessage) bool {
 	was, _ := t.control.policy.stream(stream)
 	is, _ := t.changed.policy.stream(stream)
 	isNewer := func(other judgeMessage) bool { return other.subject == m.subject && other.number > m.number }
-	returns := slices.ContainsFunc(flowWithout(is.origins(), was.origins()...), func(origin string) bool {
+	isFormerCopy := !slices.Contains(t.control.policy.holds(was), m.subject) // no route of the control brings its subject
+	returns := isFormerCopy && slices.ContainsFunc(flowWithout(is.origins(), was.origins()...), func(origin string) bool {
 		return slices.ContainsFunc(t.changed.kept[origin], isNewer)
 	})
 	return was.Settings[limit] != "" && is.Settings[limit] == was.Settings[limit] && returns && slices.ContainsFunc(t.changed.kept[stream], isNewer)
