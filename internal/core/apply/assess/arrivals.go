@@ -36,7 +36,7 @@ func (b *backlog) ofArrivals() []apply.Item {
 	return append(items, b.answersForOrigin()...)
 }
 
-// ofStart is about where a source begins in its origin, and where it stops.
+// ofStart is about where a source begins in its origin, and where it stops or skips.
 func (b *backlog) ofStart(found *findings, k link) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
 	if k.mayStartLate() && k.from.Messages > 0 && k.from.Oldest.Before(b.Newest) {
@@ -49,6 +49,9 @@ func (b *backlog) ofStart(found *findings, k link) {
 	}
 	if k.resumes() && k.mayLackLastCopy() {
 		say("gets its last copies from " + k.from.Label + " a second time if somebody has deleted them")
+	}
+	if k.kind != republish && k.was && k.is && k.from.Alters("retention") && k.from.retention() == interest {
+		say("can miss messages of " + k.from.Label + " at the next restart, because it has no durable consumer there yet; pause the publishers then")
 	}
 	isNews := !k.was || b.Alters(messageSize) || k.from.Alters(messageSize)
 	if k.is && k.kind == source && isNews && k.lowers(messageSize) {
@@ -63,6 +66,9 @@ func (b *backlog) dropped(found *findings) {
 			continue
 		}
 		text := "drops each message that " + r.origin.Label + " republishes and that it cannot store at once, or that has a header such as Nats-Expected-Stream"
+		if r.origin.allows("allow_msg_ttl") && !r.links[0].to.allows("allow_msg_ttl") {
+			text += " or Nats-TTL"
+		}
 		if len(r.links) > 1 {
 			text = "gets copies from " + r.links[0].to.Label + ", which " + text
 		}
