@@ -183,6 +183,7 @@ type streamInfo struct {
 	State   streamState      `json:"state"`
 	Created time.Time        `json:"created"`
 	Now     time.Time        `json:"ts"` // by the server's clock
+	Sources []jsplan.Source  `json:"sources"`
 }
 
 func (s *streamInfo) name() string { return fmt.Sprint(s.Config["name"]) }

@@ -25,7 +25,7 @@ func storeOf(info *streamInfo, owner jsplan.Ownership) *jsplan.Store {
 	}
 	s := info.State
 	return &jsplan.Store{Ownership: owner, Now: info.Now, Created: info.Created, Actual: info.Config, Consumers: s.Consumers, Messages: s.Messages,
-		First: s.First, Last: s.Last, Bytes: s.Bytes, Subjects: s.Subjects, Gaps: s.Gaps, Oldest: s.Oldest, Newest: s.Newest}
+		First: s.First, Last: s.Last, Bytes: s.Bytes, Subjects: s.Subjects, Gaps: s.Gaps, Oldest: s.Oldest, Newest: s.Newest, Sources: info.Sources}
 }
 
 var routeKeys = []string{contract.KeyRepublish, contract.KeyTransform}

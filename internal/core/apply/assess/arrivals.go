@@ -25,6 +25,7 @@ func (b *backlog) ofArrivals() []apply.Item {
 	b.crowdedOut(&found)
 	for _, k := range b.links {
 		b.ofStart(&found, k)
+		b.leftBehind(&found, k)
 	}
 	b.ofHeaders(&found)
 	b.dropped(&found)
@@ -57,6 +58,20 @@ func (b *backlog) ofStart(found *findings, k link) {
 	if k.is && k.kind == source && isNews && k.lowers(messageSize) {
 		say("stops copying from " + k.from.Label + " at the first message that is above its " + messageSize)
 	}
+}
+
+// leftBehind is about a source that is removed before it has caught up. An origin with interest retention kept those messages for it.
+func (b *backlog) leftBehind(found *findings, k link) {
+	goesOn := func(other link) bool { return other.is && other.joinsAs(k) }
+	if k.kind != source || !k.was || b.Deleted || k.from.Deleted || slices.ContainsFunc(b.links, goesOn) {
+		return
+	}
+	isLost := k.from.retention() == interest
+	text := "has yet to copy %s from " + k.from.Label + ", and never will"
+	if isLost {
+		text += "; " + k.from.Label + " deletes those for which no other consumer waits"
+	}
+	found.count(delivery{beside: k.from.Label, step: ofStore}, harmIf(isLost), k.uncopied(), "message", text)
 }
 
 // dropped is about a new route by republishing, which sends each message once and with the publisher's headers.
@@ -242,6 +257,7 @@ func (r route) missedLoad() load {
 // displaced counts the stored messages that the stream's limits delete for the loads of its routes.
 func (b *backlog) displaced(loadOf func(route) load) uint64 {
 	var arriving, bytes, lost uint64
+	exposed := b.Messages // a reader of the stream is also owed the copies that have waited for room
 	for _, r := range b.origins() {
 		if r.load().messages == 0 {
 			continue
@@ -249,6 +265,9 @@ func (b *backlog) displaced(loadOf func(route) load) uint64 {
 		l := loadOf(r)
 		if l.messages == 0 {
 			continue
+		}
+		if r.links[0].isReleased() {
+			exposed += l.messages
 		}
 		arriving += l.messages
 		bytes += l.bytes
@@ -264,9 +283,9 @@ func (b *backlog) displaced(loadOf func(route) load) uint64 {
 		return total - min(total, uint64(most))
 	}
 	if excess("max_bytes", b.Bytes+bytes) > 0 {
-		return b.Messages
+		return exposed
 	}
-	return min(b.Messages, lost+excess("max_msgs", b.Messages+arriving))
+	return min(exposed, lost+excess("max_msgs", b.Messages+arriving))
 }
 
 // onSubjectsOf counts the stored messages that have a subject in common with those that a route brings.

@@ -27,23 +27,46 @@ func (k link) isReleased() bool {
 	return k.kind != republish && k.was && k.is && (k.getsRoom() || k.admitsLarger())
 }
 
-func (k link) getsRoom() bool {
+func (k link) getsRoom() bool { return slices.ContainsFunc(k.refusing(), k.to.Alters) }
+
+// refusing returns the settings by which the stream may have no room for the next copy.
+func (k link) refusing() (settings []string) {
 	limit := func(setting string) uint64 { return uint64(max(0, resources.Number(k.to.Actual[setting]))) }
 	isFull := limit("max_msgs") > 0 && k.to.Messages >= limit("max_msgs")
 	mayLackSpace := limit("max_bytes") > 0 && k.to.Bytes+k.from.Bytes+sourceHeader > limit("max_bytes")
-	var refusing []string
 	if k.to.Actual["discard"] == "new" && (isFull || mayLackSpace) {
-		refusing = append(refusing, "discard", "max_msgs", "max_bytes")
+		settings = append(settings, "discard", "max_msgs", "max_bytes")
 	}
 	if k.to.Actual[refusesPerSubject] == true {
-		refusing = append(refusing, refusesPerSubject, "max_msgs_per_subject")
+		settings = append(settings, refusesPerSubject, "max_msgs_per_subject")
 	}
-	return slices.ContainsFunc(refusing, k.to.Alters)
+	return settings
 }
 
 func (k link) admitsLarger() bool {
 	was := k.to.Actual[messageSize]
 	return lowers(resources.Change{Old: k.from.Actual[messageSize], New: was}) && lowers(resources.Change{Old: k.to.Next()[messageSize], New: was})
+}
+
+// uncopied counts the messages of the origin that a running source has yet to copy.
+func (k link) uncopied() Amount {
+	const beyondLag = 2 // see jsplan.Source
+	var lag uint64
+	for _, s := range k.to.Sources {
+		if s.Name == k.from.Stream {
+			lag += s.Lag
+		}
+	}
+	n := min(lag+beyondLag, k.from.Messages)
+	switch {
+	case lag > 0:
+	case k.refusing() == nil:
+		n = 0
+	case k.hasOwnSubjects():
+		missed, _ := k.missed()
+		n = min(n, missed)
+	}
+	return Amount{N: n, Bound: true}
 }
 
 // isOnlyFeed reports whether each sequence of the stream is a copy of this link.
