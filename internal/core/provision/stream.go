@@ -183,7 +183,12 @@ type streamInfo struct {
 	State   streamState      `json:"state"`
 	Created time.Time        `json:"created"`
 	Now     time.Time        `json:"ts"` // by the server's clock
-	Sources []jsplan.Source  `json:"sources"`
+	Sources []sourceState    `json:"sources"`
+}
+
+type sourceState struct {
+	Name string `json:"name"`
+	Lag  uint64 `json:"lag"`
 }
 
 func (s *streamInfo) name() string { return fmt.Sprint(s.Config["name"]) }

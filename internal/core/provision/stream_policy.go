@@ -23,9 +23,13 @@ func storeOf(info *streamInfo, owner jsplan.Ownership) *jsplan.Store {
 	if info == nil {
 		return &jsplan.Store{Ownership: owner}
 	}
+	lags := map[string]uint64{}
+	for _, source := range info.Sources {
+		lags[source.Name] += source.Lag
+	}
 	s := info.State
 	return &jsplan.Store{Ownership: owner, Now: info.Now, Created: info.Created, Actual: info.Config, Consumers: s.Consumers, Messages: s.Messages,
-		First: s.First, Last: s.Last, Bytes: s.Bytes, Subjects: s.Subjects, Gaps: s.Gaps, Oldest: s.Oldest, Newest: s.Newest, Sources: info.Sources}
+		First: s.First, Last: s.Last, Bytes: s.Bytes, Subjects: s.Subjects, Gaps: s.Gaps, Oldest: s.Oldest, Newest: s.Newest, Lags: lags}
 }
 
 var routeKeys = []string{contract.KeyRepublish, contract.KeyTransform}

@@ -50,13 +50,8 @@ func (k link) admitsLarger() bool {
 
 // uncopied counts the messages of the origin that a running source has yet to copy.
 func (k link) uncopied() Amount {
-	const beyondLag = 2 // see jsplan.Source
-	var lag uint64
-	for _, s := range k.to.Sources {
-		if s.Name == k.from.Stream {
-			lag += s.Lag
-		}
-	}
+	const beyondLag = 2 // see [jsplan.Store]
+	lag := k.to.Lags[k.from.Stream]
 	n := min(lag+beyondLag, k.from.Messages)
 	switch {
 	case lag > 0:
