@@ -84,7 +84,9 @@ type finder func(request map[string]any) (foundMessage, error)
 
 type foundMessage struct {
 	Seq     uint64
+	Subject string
 	Headers []byte `json:"hdrs"`
+	Data    []byte
 }
 
 // search calls do, unless the messages of a stream cannot be read, or one might be too large for a leaf node connection on the way.
@@ -133,6 +135,15 @@ func (s *Session) Rollup(ctx context.Context, account, stream string) (seq uint6
 		}
 	})
 	return seq
+}
+
+// MessageSize returns the bytes of a message's subject, headers and payload, or 0 if that is not known.
+func MessageSize(ctx context.Context, s *Session, account, stream string, seq uint64) (size uint64) {
+	s.search(ctx, account, stream, func(find finder) {
+		m, _ := find(map[string]any{"seq": seq})
+		size = uint64(len(m.Subject) + len(m.Headers) + len(m.Data))
+	})
+	return size
 }
 
 // Search asks for the first message of some subjects after a sequence.

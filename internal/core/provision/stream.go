@@ -184,6 +184,7 @@ type streamInfo struct {
 	Created time.Time        `json:"created"`
 	Now     time.Time        `json:"ts"` // by the server's clock
 	Sources []sourceState    `json:"sources"`
+	Mirror  *sourceState     `json:"mirror"`
 }
 
 type sourceState struct {

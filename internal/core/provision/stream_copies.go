@@ -52,8 +52,8 @@ func (p *planner) refuseCycles() {
 	}
 }
 
-// meetsAgain walks from a stream to its origins as a server does, and returns the one at which that gives up, or "". A server visits
-// a stream once for each route, so their number can grow exponentially. Once very many wait, the verdict is left to it.
+// meetsAgain repeats a server's search for cycles, and returns the origin that it would report, or "". That search queues a stream once
+// for each route to it, so the queue can grow exponentially. If it gets too long, the result is "", and the server decides.
 func meetsAgain(start string, configs map[string]resources.Config) string {
 	const mostWaiting = 100_000
 	visited := map[string]bool{}

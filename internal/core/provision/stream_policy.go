@@ -27,6 +27,9 @@ func storeOf(info *streamInfo, owner jsplan.Ownership) *jsplan.Store {
 	for _, source := range info.Sources {
 		lags[source.Name] += source.Lag
 	}
+	if info.Mirror != nil {
+		lags[info.Mirror.Name] = info.Mirror.Lag
+	}
 	s := info.State
 	return &jsplan.Store{Ownership: owner, Now: info.Now, Created: info.Created, Actual: info.Config, Consumers: s.Consumers, Messages: s.Messages,
 		First: s.First, Last: s.Last, Bytes: s.Bytes, Subjects: s.Subjects, Gaps: s.Gaps, Oldest: s.Oldest, Newest: s.Newest, Lags: lags}

@@ -24,7 +24,7 @@ func (b *backlog) ofArrivals() []apply.Item {
 	}
 	b.crowdedOut(&found)
 	for _, k := range b.links {
-		b.ofStart(&found, k)
+		b.ofGaps(&found, k)
 		b.leftBehind(&found, k)
 	}
 	b.ofHeaders(&found)
@@ -37,8 +37,8 @@ func (b *backlog) ofArrivals() []apply.Item {
 	return append(items, b.answersForOrigin()...)
 }
 
-// ofStart is about where a source begins in its origin, and where it stops or skips.
-func (b *backlog) ofStart(found *findings, k link) {
+// ofGaps is about the messages of its origin that a link leaves out or copies again.
+func (b *backlog) ofGaps(found *findings, k link) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
 	if k.mayStartLate() && k.from.Messages > 0 && k.from.Oldest.Before(b.Newest) {
 		text := "copies from " + k.from.Label + " only what is newer than its own last message, "
@@ -58,20 +58,6 @@ func (b *backlog) ofStart(found *findings, k link) {
 	if k.is && k.kind == source && isNews && k.lowers(messageSize) {
 		say("stops copying from " + k.from.Label + " at the first message that is above its " + messageSize)
 	}
-}
-
-// leftBehind is about a source that is removed before it has caught up. An origin with interest retention kept those messages for it.
-func (b *backlog) leftBehind(found *findings, k link) {
-	goesOn := func(other link) bool { return other.is && other.joinsAs(k) }
-	if k.kind != source || !k.was || b.Deleted || k.from.Deleted || slices.ContainsFunc(b.links, goesOn) {
-		return
-	}
-	isLost := k.from.retention() == interest
-	text := "has yet to copy %s from " + k.from.Label + ", and never will"
-	if isLost {
-		text += "; " + k.from.Label + " deletes those for which no other consumer waits"
-	}
-	found.count(delivery{beside: k.from.Label, step: ofStore}, harmIf(isLost), k.uncopied(), "message", text)
 }
 
 // dropped is about a new route by republishing, which sends each message once and with the publisher's headers.
@@ -207,95 +193,6 @@ func (b *backlog) doubled(found *findings) {
 		found.say(cause, apply.Note, "new messages of "+ofNew+" reach it twice")
 	}
 }
-
-// crowdedOut is about the messages that a stream deletes to make room for the copies. No server tells what a source has missed while it was
-// away, so the figure counts all of its origin, and consent is needed only for what it seems to have missed.
-func (b *backlog) crowdedOut(found *findings) {
-	most := b.displaced(route.load)
-	if most == 0 {
-		return
-	}
-	likely := b.displaced(route.missedLoad)
-	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
-	found.count(cause, harmIf(likely > 0), Amount{N: most, Bound: true}, "message", "to make room for the new copies, it deletes %s")
-}
-
-// load is what a route brings in this run.
-type load struct {
-	messages, bytes uint64
-	isNewer         bool // than all stored messages of its subjects. A limit for each subject exists to let it replace those.
-}
-
-// load counts what is stored in the origin. It is empty for a route that brings only new messages, or those of a nearer origin.
-func (r route) load() load {
-	var n uint64
-	switch {
-	case len(r.links) == 0:
-	case r.links[0].begins():
-		n = r.brought(r.backward(everything)).N
-	case r.links[0].isReleased() && r.is():
-		n = r.origin.stored(r.backward(everything), nil).N
-	}
-	return load{messages: n, bytes: r.origin.Bytes + n*sourceHeader}
-}
-
-func (r route) missedLoad() load {
-	first := r.links[0]
-	goesOn := first.resumes() || first.isReleased()
-	hasOwnSubjects := goesOn && r.all(link.hasOwnSubjects)
-	isCountable := hasOwnSubjects && (first.isOnlyFeed() || first.to.hasRemovedNone())
-	switch {
-	case first.isReleased() && !first.getsRoom() && !isCountable: // few sources wait at a large message
-		return load{}
-	case !hasOwnSubjects:
-		return r.load()
-	}
-	messages, bytes := first.missed()
-	return load{messages, bytes, !first.to.Alters(refusesPerSubject)}
-}
-
-// displaced counts the stored messages that the stream's limits delete for the loads of its routes.
-func (b *backlog) displaced(loadOf func(route) load) uint64 {
-	var arriving, bytes, lost uint64
-	exposed := b.Messages // a reader of the stream is also owed the copies that have waited for room
-	for _, r := range b.origins() {
-		if r.load().messages == 0 {
-			continue
-		}
-		l := loadOf(r)
-		if l.messages == 0 {
-			continue
-		}
-		if r.links[0].isReleased() {
-			exposed += l.messages
-		}
-		arriving += l.messages
-		bytes += l.bytes
-		if resources.Number(b.Next()["max_msgs_per_subject"]) > 0 && !b.allows(refusesPerSubject) && !l.isNewer {
-			lost += min(l.messages, b.onSubjectsOf(r))
-		}
-	}
-	excess := func(limit string, total uint64) uint64 {
-		most := resources.Number(b.Next()[limit])
-		if arriving == 0 || most <= 0 || b.Next()["discard"] == "new" {
-			return 0
-		}
-		return total - min(total, uint64(most))
-	}
-	if excess("max_bytes", b.Bytes+bytes) > 0 {
-		return exposed
-	}
-	return min(exposed, lost+excess("max_msgs", b.Messages+arriving))
-}
-
-// onSubjectsOf counts the stored messages that have a subject in common with those that a route brings.
-func (b *backlog) onSubjectsOf(r route) uint64 {
-	explained, unexplained := r.origin.storedSubjects(b.subjects() != nil)
-	return b.stored(r.forwardEach(slices.Concat(explained, unexplained)), nil).N
-}
-
-// sourceHeader is about the size of the header that a server adds to a message from a source.
-const sourceHeader = 150
 
 // takenJobs is about a work queue that another stream begins to copy. The queue keeps a copied job only while a consumer waits for it.
 func (b *backlog) takenJobs(k link) []apply.Item {

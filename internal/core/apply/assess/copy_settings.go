@@ -69,17 +69,17 @@ func (b *backlog) rolledUp(found *findings) {
 	if !b.allows(rollups) || b.Messages == 0 {
 		return
 	}
-	for _, r := range slice.Filter(b.origins(), func(r route) bool { return r.load().messages > 0 }) {
+	for _, l := range slice.Map(b.loads(), load.missed) {
 		var lost uint64
-		switch load := r.missedLoad(); {
-		case load.messages == 0:
-		case r.origin.mayHoldFullRollup():
+		switch {
+		case l.messages == 0:
+		case l.origin.mayHoldFullRollup():
 			lost = b.Messages
-		case r.origin.mayGetRollups() && !load.isNewer:
-			lost = b.onSubjectsOf(r)
+		case l.origin.mayGetRollups() && !l.isNewer:
+			lost = b.onSubjectsOf(l.route)
 		}
 		cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
-		found.count(cause, apply.Deletes, Amount{N: lost, Bound: true}, "message", "if "+r.origin.Label+" holds a rollup, that deletes %s")
+		found.count(cause, apply.Deletes, Amount{N: lost, Bound: true}, "message", "if "+l.origin.Label+" holds a rollup, that deletes %s")
 	}
 }
 
@@ -95,7 +95,8 @@ func (b *backlog) answersForOrigin() (items []apply.Item) {
 				isNews = isNews || b.Alters(setting.Key) || k.from.Alters(setting.Key)
 			}
 		}
-		if !keepsLess {
+		hasSameReaders := b.change.Old != nil && !b.change.Edited
+		if !keepsLess || !isNews && hasSameReaders {
 			continue
 		}
 		profiles := k.from.directReaders(b.change.Next)
@@ -117,17 +118,16 @@ func (b *backlog) answersForOrigin() (items []apply.Item) {
 	return items
 }
 
-// directReaders returns the profiles that may get single messages of the stream in a version.
+// directReaders returns the profiles that a version allows direct gets on the stream.
 func (b *backlog) directReaders(v *Version) (profiles []string) {
-	for _, st := range v.Shape.Named(b.Stream) {
-		if v.account(st.Account) != b.Account {
-			continue
-		}
-		for _, p := range apply.Profiles(v.Contract) {
-			for row := range v.RowsOf(p.Name) {
-				if row.Op.Resource == st.ID && !row.Deny && getsDirectly(&row.Op) {
-					profiles = slice.AppendNew(profiles, p.Name)
-				}
+	stream := v.streamAt(b.Place)
+	if stream == nil {
+		return nil
+	}
+	for _, p := range apply.Profiles(v.Contract) {
+		for row := range v.RowsOf(p.Name) {
+			if row.Op.Resource == stream.ID && !row.Deny && getsDirectly(&row.Op) {
+				profiles = slice.AppendNew(profiles, p.Name)
 			}
 		}
 	}

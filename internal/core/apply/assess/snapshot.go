@@ -75,7 +75,7 @@ type Question struct {
 	travel.Place
 	About    Topic
 	Since    time.Time // for FirstSince
-	After    uint64    // for FirstAfter, a sequence
+	After    uint64    // for FirstAfter and SizeOfNext, a sequence
 	Subjects string    // for Holds and FirstAfter, patterns with spaces between them
 	Except   string    // for Holds, the patterns whose messages do not count
 	Advice   Advice    // for Helps
@@ -91,6 +91,7 @@ const (
 	FirstSince              // which message is the first since a time
 	FirstAfter              // which message of some subjects is the first after a sequence
 	RollsUp                 // whether the first message is a rollup of the whole stream
+	SizeOfNext              // how large the message with the next sequence is
 	Helps                   // whether an advice helps
 )
 
@@ -98,6 +99,7 @@ const (
 type Answer struct {
 	Counts map[subject.Pattern]uint64
 	First  uint64
+	Size   uint64
 	None   bool
 	Helps  bool
 }

@@ -20,74 +20,6 @@ func (k link) startsLate() bool { return k.mayStartLate() && (!k.returns || k.to
 // resumes reports whether a link that returns goes on after its last copy.
 func (k link) resumes() bool { return k.returns && k.hasCopied && k.is }
 
-const refusesPerSubject = "discard_new_per_subject"
-
-// isReleased reports whether the run lifts a setting by which the stream may be refusing the next copy. All that waits behind it then arrives.
-func (k link) isReleased() bool {
-	return k.kind != republish && k.was && k.is && (k.getsRoom() || k.admitsLarger())
-}
-
-func (k link) getsRoom() bool { return slices.ContainsFunc(k.refusing(), k.to.Alters) }
-
-// refusing returns the settings by which the stream may have no room for the next copy.
-func (k link) refusing() (settings []string) {
-	limit := func(setting string) uint64 { return uint64(max(0, resources.Number(k.to.Actual[setting]))) }
-	isFull := limit("max_msgs") > 0 && k.to.Messages >= limit("max_msgs")
-	mayLackSpace := limit("max_bytes") > 0 && k.to.Bytes+k.from.Bytes+sourceHeader > limit("max_bytes")
-	if k.to.Actual["discard"] == "new" && (isFull || mayLackSpace) {
-		settings = append(settings, "discard", "max_msgs", "max_bytes")
-	}
-	if k.to.Actual[refusesPerSubject] == true {
-		settings = append(settings, refusesPerSubject, "max_msgs_per_subject")
-	}
-	return settings
-}
-
-func (k link) admitsLarger() bool {
-	was := k.to.Actual[messageSize]
-	return lowers(resources.Change{Old: k.from.Actual[messageSize], New: was}) && lowers(resources.Change{Old: k.to.Next()[messageSize], New: was})
-}
-
-// uncopied counts the messages of the origin that a running source has yet to copy.
-func (k link) uncopied() Amount {
-	const beyondLag = 2 // see [jsplan.Store]
-	lag := k.to.Lags[k.from.Stream]
-	n := min(lag+beyondLag, k.from.Messages)
-	switch {
-	case lag > 0:
-	case k.refusing() == nil:
-		n = 0
-	case k.hasOwnSubjects():
-		missed, _ := k.missed()
-		n = min(n, missed)
-	}
-	return Amount{N: n, Bound: true}
-}
-
-// isOnlyFeed reports whether each sequence of the stream is a copy of this link.
-func (k link) isOnlyFeed() bool {
-	return k.was && len(k.to.links) == 1 && k.to.pastSubjects() == nil && k.to.Last <= k.from.Last
-}
-
-// missed returns what a link with its own subjects has yet to copy. It has passed one sequence for each copy in the stream, unless it has
-// once copied some twice. A copy that is older than the origin is from an earlier stream, and so tells nothing.
-func (k link) missed() (messages, bytes uint64) {
-	var copies uint64
-	if n := k.to.stored(k.from.mayHold(), nil); !n.Bound && !k.from.Created.After(k.to.Oldest) {
-		copies = n.N
-	}
-	passed := copies
-	if k.isOnlyFeed() && copies == k.to.Messages {
-		passed = k.to.Last // with those that it has deleted
-	}
-	messages = min(k.from.Messages, k.from.Last-min(k.from.Last, passed))
-	if copies == k.to.Messages && k.from.hasRemovedNone() { // in the end the stream has at most what the origin has
-		all := k.from.Bytes + k.from.Messages*sourceHeader
-		return messages, all - min(all, k.to.Bytes)
-	}
-	return messages, k.from.Bytes + messages*sourceHeader
-}
-
 // withReturns marks the links that return. One that may copy its messages again becomes two, a former one and a new one.
 func withReturns(links []link) (all []link) {
 	for _, k := range links {
@@ -189,17 +121,13 @@ func (b *backlog) pastSubjects() (subjects []subject.Pattern) {
 	return subjects
 }
 
-// mayHold returns patterns for the subjects of all messages that the stream has stored.
+// mayHold returns patterns for the subjects of all messages that the stream has stored. Unlike explained, it works before the routes are known.
 func (b *backlog) mayHold() []subject.Pattern {
 	if b.mayHave != nil {
 		return b.mayHave
 	}
 	b.mayHave = everything // for a route that leads back to the stream
-	if slices.ContainsFunc(b.pastSettings(), copiesExternal) {
-		return b.mayHave
-	}
-	own := b.pastSubjects()
-	subjects := append(renamed(own, b.transforms), own...)
+	subjects := b.entering()
 	for _, k := range b.links {
 		subjects = append(subjects, k.mayBring()...)
 	}

@@ -16,13 +16,18 @@ import (
 // explained returns the subjects under which messages can have come into the stream by a known route.
 func (b *backlog) explained() (subjects []subject.Pattern) {
 	for _, r := range slice.Filter(b.origins(), route.hasCopied) {
-		own := r.origin.pastSubjects()
-		if slices.ContainsFunc(r.origin.pastSettings(), copiesExternal) {
-			own = everything
-		}
-		subjects = append(subjects, r.forward(append(renamed(own, r.origin.transforms), own...))...)
+		subjects = append(subjects, r.forward(r.origin.entering())...)
 	}
 	return subjects
+}
+
+// entering returns the subjects of the messages that have come into the stream by no link.
+func (b *backlog) entering() []subject.Pattern {
+	own := b.pastSubjects()
+	if slices.ContainsFunc(b.pastSettings(), copiesExternal) {
+		own = everything
+	}
+	return append(renamed(own, b.transforms), own...)
 }
 
 func copiesExternal(stream resources.Config) bool {

@@ -82,14 +82,19 @@ func (v *Version) recognize(stream travel.Place, consumer string) []resources.Co
 	return v.Shape.Recognize(stream.Account, stream.Stream, consumer)
 }
 
-// configAt returns the declared configuration of a stream, or nil.
-func (v *Version) configAt(at travel.Place) resources.Config {
+// streamAt returns the declaration of a stream, or nil.
+func (v *Version) streamAt(at travel.Place) *resources.Stream {
 	for _, st := range v.Shape.Named(at.Stream) {
 		if v.account(st.Account) == at.Account {
-			return st.Config
+			return &st
 		}
 	}
 	return nil
+}
+
+// configAt returns the declared configuration of a stream, or nil.
+func (v *Version) configAt(at travel.Place) resources.Config {
+	return cmp.Or(v.streamAt(at), &resources.Stream{}).Config
 }
 
 // Places returns where the declared stores are, by id.

@@ -66,6 +66,8 @@ func answer(ctx context.Context, q assess.Question, session *provision.Session) 
 	case assess.RollsUp:
 		a.First = session.Rollup(ctx, q.Account, q.Stream)
 		a.None = a.First == provision.NoMessage
+	case assess.SizeOfNext:
+		a.Size = provision.MessageSize(ctx, session, q.Account, q.Stream, q.After+1)
 	case assess.FirstSince:
 		a.First = session.FirstSince(ctx, q.Account, q.Stream, q.Since)
 	}

@@ -50,7 +50,7 @@ type Store struct {
 	Changes   []resources.Change
 	Rollups   bool               // true if the stream is left alone and allows rollups, which the policy forbids
 	Routes    []resources.Change // those of a stream that is left alone, if the policy does not describe them
-	Lags      map[string]uint64  // of its sources, by name. A lag leaves out the message in hand, and the next one.
+	Lags      map[string]uint64  // of its sources or its mirror, by name. A lag leaves out the message in hand, and the next one.
 }
 
 // Next is the configuration of the stream after the run.

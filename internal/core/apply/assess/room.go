@@ -1,0 +1,97 @@
+package assess
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+)
+
+// crowdedOut is about the messages that a stream deletes to make room for the copies. No server tells exactly what a paused or waiting source
+// has missed, so the figure counts all of its origin, and consent is needed only for what it seems to have missed.
+func (b *backlog) crowdedOut(found *findings) {
+	loads := b.loads()
+	most := b.displaced(loads)
+	if most == 0 {
+		return
+	}
+	likely := b.displaced(slice.Map(loads, load.missed))
+	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
+	found.count(cause, harmIf(likely > 0), Amount{N: most, Bound: true}, "message", "to make room for the new copies, it deletes %s")
+}
+
+// load is what a route brings in this run.
+type load struct {
+	route
+	messages, bytes uint64
+	isNewer         bool // than all stored messages of its subjects. A limit for each subject exists to let it replace those.
+}
+
+// loads counts what is stored in the origins. It leaves out a route that brings only new messages, or those of a nearer origin.
+func (b *backlog) loads() (all []load) {
+	for _, r := range b.origins() {
+		var n uint64
+		switch {
+		case len(r.links) == 0:
+		case r.links[0].begins():
+			n = r.brought(r.backward(everything)).N
+		case r.links[0].isReleased() && r.is():
+			n = r.origin.stored(r.backward(everything), nil).N
+		}
+		if n > 0 {
+			all = append(all, load{route: r, messages: n, bytes: r.origin.Bytes + n*sourceHeader})
+		}
+	}
+	return all
+}
+
+// missed leaves out what the route has brought before, if that can be counted.
+func (l load) missed() load {
+	first := l.links[0]
+	goesOn := first.resumes() || first.isReleased()
+	if !goesOn || !l.all(link.hasOwnSubjects) {
+		return l
+	}
+	messages, bytes := first.missed()
+	return load{l.route, messages, bytes, !first.to.Alters(refusesPerSubject)}
+}
+
+// displaced counts the stored messages that the stream's limits delete for some loads.
+func (b *backlog) displaced(loads []load) uint64 {
+	var arriving, bytes, lost uint64
+	exposed := b.Messages // a reader of the stream is also owed the copies that have waited for room
+	for _, l := range loads {
+		if l.messages == 0 {
+			continue
+		}
+		if l.links[0].isReleased() {
+			exposed += l.messages
+		}
+		arriving += l.messages
+		bytes += l.bytes
+		if resources.Number(b.Next()["max_msgs_per_subject"]) > 0 && !b.allows(refusesPerSubject) && !l.isNewer {
+			lost += min(l.messages, b.onSubjectsOf(l.route))
+		}
+	}
+	excess := func(limit string, total uint64) uint64 {
+		most := resources.Number(b.Next()[limit])
+		if arriving == 0 || most <= 0 || b.Next()["discard"] == "new" {
+			return 0
+		}
+		return total - min(total, uint64(most))
+	}
+	if excess("max_bytes", b.Bytes+bytes) > 0 {
+		return exposed
+	}
+	return min(exposed, lost+excess("max_msgs", b.Messages+arriving))
+}
+
+// onSubjectsOf counts the stored messages that have a subject in common with those that a route brings.
+func (b *backlog) onSubjectsOf(r route) uint64 {
+	explained, unexplained := r.origin.storedSubjects(b.subjects() != nil)
+	return b.stored(r.forwardEach(slices.Concat(explained, unexplained)), nil).N
+}
+
+// sourceHeader is about the size of the header that a server adds to a message from a source.
+const sourceHeader = 150
