@@ -123,21 +123,33 @@ func (l Lister) Lacks(ctx context.Context, filter string) bool {
 // AllAmong reports whether some narrower filters are known to match all the subjects that a wide one matches. It asks for no list, so
 // it can add up only those that do not overlap.
 func (l Lister) AllAmong(ctx context.Context, wide subject.Pattern, narrower []subject.Pattern) bool {
+	for range 3 {
+		if among, isSure := l.countAmong(ctx, wide, narrower); isSure {
+			return among
+		}
+	}
+	return false
+}
+
+// countAmong counts the whole last, so that new subjects cannot hide one outside the parts. One that is removed meanwhile can.
+func (l Lister) countAmong(ctx context.Context, wide subject.Pattern, narrower []subject.Pattern) (among, isSure bool) {
 	var added subject.Table[subject.Pattern]
 	var sum, most int
+	removed := uint64(math.MaxUint64) // at the first count
 	for _, filter := range narrower {
 		part, err := l.page(ctx, string(filter), math.MaxInt32)
 		if err != nil {
-			return false
+			return false, true
 		}
+		removed = min(removed, part.State.LastSeq-part.State.Msgs)
 		most = max(most, part.Total)
 		if added.Overlapping(filter) == nil {
 			added.Add(filter, filter)
 			sum += part.Total
 		}
 	}
-	whole, err := l.page(ctx, string(wide), math.MaxInt32) // last, so that new subjects cannot hide one outside
-	return err == nil && max(sum, most) == whole.Total
+	whole, err := l.page(ctx, string(wide), math.MaxInt32)
+	return err == nil && max(sum, most) == whole.Total, whole.State.LastSeq-whole.State.Msgs <= removed
 }
 
 // InParts is [Lister.FewSubjects] for each of some filters, for a caller whose whole list is too large. It leaves out a part that is too.
