@@ -295,7 +295,7 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 		store := c.Resources[r.store.name]
 		reached := subject.Common(heldIn(c, store), cmp.Or(r.filter.reach, ">"))
 		gone := len(held) > 0 && contract.HeldWithin(c, store, capturedBy, cmp.Or(r.filter.reach, ">")) == nil
-		renamed := contract.Rerouted(store, contract.KeyTransform, cmp.Or(r.filter.reach, ">"))
+		renamed := transformed(c, store, cmp.Or(r.filter.reach, ">"))
 		if gone && renamed != "" { // the stream may still hold messages under their old subjects
 			reached = append(reached, r.filter.reach)
 		}
@@ -316,6 +316,14 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 			}
 		}
 	}
+}
+
+// transformed returns the new name that the transforms of a stream and of its origins give some subjects, or "".
+func transformed(c *contract.Contract, store *contract.Resource, subjects subject.Pattern) (renamed subject.Pattern) {
+	for _, origin := range slices.Backward(c.Origins(store)) {
+		renamed = cmp.Or(contract.Rerouted(origin, contract.KeyTransform, cmp.Or(renamed, subjects)), renamed)
+	}
+	return renamed
 }
 
 // heldBy lists the subjects that a stream may store. An unmanaged stream without declared subjects may store any.
