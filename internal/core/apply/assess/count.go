@@ -184,7 +184,11 @@ func (s contents) unread(c *jsplan.ConsumerInfo, others []subject.Pattern) Amoun
 // processed counts the stored messages of a portion that a consumer may have processed.
 func (s contents) processed(c *jsplan.ConsumerInfo, p portion) Amount {
 	own := s.stored(c.Config.Filters(), nil).N
-	done := own - min(own, c.Pending+c.Unacked)
+	waiting := c.Pending + c.Unacked
+	if s.Actual[rollups] == true && s.Messages < s.Last { // a server can go on counting a message that a rollup has deleted
+		waiting = 0
+	}
+	done := own - min(own, waiting)
 	if done == 0 || s.retention() == workQueue && !s.wasCopied {
 		return Amount{}
 	}
