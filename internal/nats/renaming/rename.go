@@ -20,6 +20,7 @@ type Rename struct {
 
 var (
 	wildcard      = lazy.Regexp(`(?i)^(?:\$|\{\{\s*wildcard\s*\(\s*)(\d+)[\s)}]*$`)
+	partition     = lazy.Regexp(`(?i)\{\{\s*partition\s*\(\s*(\d+)[^{}]*\}\}`)
 	severalTokens = lazy.Regexp(`(?i)\{\{\s*(?:split|slice)`)
 )
 
@@ -60,6 +61,23 @@ func New(from subject.Pattern, destination string) Rename {
 func Transform(source, destination string) Rename {
 	from := subject.Lenient(cmp.Or(source, ">"))
 	return New(from, cmp.Or(destination, string(from)))
+}
+
+// Partitions returns the subjects of each partition of a transform's first partition function. Very many give one pattern for all.
+func Partitions(source, destination string) (all []subject.Pattern) {
+	const most = 10_000
+	found := partition().FindStringSubmatch(destination)
+	if found == nil {
+		return nil
+	}
+	count, _ := strconv.Atoi(found[1])
+	if count > most {
+		return []subject.Pattern{Transform(source, destination).To}
+	}
+	for number := range count {
+		all = append(all, Transform(source, strings.Replace(destination, found[0], strconv.Itoa(number), 1)).To)
+	}
+	return all
 }
 
 // Unchanged returns the Rename under which the subjects of a pattern keep their names.

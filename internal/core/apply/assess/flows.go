@@ -26,6 +26,7 @@ type comparison struct {
 	notes         map[note][]string             // the profiles that each is about
 	silent        map[end][]subject.Pattern     // see unwritten
 	had           map[owner][]travel.View       // the origins of all that a receiver had
+	unread        map[[2]travel.Place]string    // see unreadPartition
 	captured      func() *subject.Table[*Store] // [Change.capturing], asked once
 }
 
@@ -44,7 +45,8 @@ func (c Change) Flows() ([]apply.Item, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &comparison{c, before, after, map[note][]string{}, map[end][]subject.Pattern{}, map[owner][]travel.View{}, sync.OnceValue(c.capturing)}
+	x := &comparison{Change: c, before: before, after: after, notes: map[note][]string{}, silent: map[end][]subject.Pattern{},
+		had: map[owner][]travel.View{}, unread: map[[2]travel.Place]string{}, captured: sync.OnceValue(c.capturing)}
 	for _, e := range after.receivers.all {
 		x.gained(e)
 		x.unfed(e)
