@@ -137,13 +137,47 @@ func (s *Session) Rollup(ctx context.Context, account, stream string) (seq uint6
 	return seq
 }
 
-// MessageSize returns the bytes of a message's subject, headers and payload, or 0 if that is not known.
-func MessageSize(ctx context.Context, s *Session, account, stream string, seq uint64) (size uint64) {
+// LargerOfLastTwo returns the bytes of the larger of a stream's last two messages up to a sequence, with subject and headers. It returns 0 if that
+// is not known.
+func LargerOfLastTwo(ctx context.Context, s *Session, account, stream string, lastSeq uint64) (size uint64) {
 	s.search(ctx, account, stream, func(find finder) {
-		m, _ := find(map[string]any{"seq": seq})
-		size = uint64(len(m.Subject) + len(m.Headers) + len(m.Data))
+		last, err := find.before(lastSeq + 1)
+		if err != nil || last.Seq == 0 {
+			return
+		}
+		if previous, err := find.before(last.Seq); err == nil {
+			size = max(last.size(), previous.size())
+		}
 	})
 	return size
+}
+
+func (m foundMessage) size() uint64 { return uint64(len(m.Subject) + len(m.Headers) + len(m.Data)) }
+
+// before returns the last message before a sequence, or the zero value. A server searches only forwards, so this is a binary search.
+func (find finder) before(seq uint64) (last foundMessage, _ error) {
+	for end, from := seq, seq-1; from > last.Seq; from = (last.Seq + end) / 2 {
+		m, err := find(map[string]any{"seq": from, "next_by_subj": ">"})
+		switch {
+		case err != nil && jsapi.CodeOf(err) != jsapi.CodeNoMessage:
+			return last, err
+		case err == nil && m.Seq < seq:
+			last = m
+		default:
+			end = from
+		}
+	}
+	return last, nil
+}
+
+// Lags returns the lags of a stream's sources or of its mirror, by name. It returns nil after an error.
+func Lags(ctx context.Context, s *Session, account, stream string) map[string]uint64 {
+	c, err := s.observer(ctx, account)
+	if err != nil {
+		return nil
+	}
+	info, _ := c.stream(ctx, stream) // nil after an error
+	return info.lags()
 }
 
 // Search asks for the first message of some subjects after a sequence.

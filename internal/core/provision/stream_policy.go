@@ -23,16 +23,23 @@ func storeOf(info *streamInfo, owner jsplan.Ownership) *jsplan.Store {
 	if info == nil {
 		return &jsplan.Store{Ownership: owner}
 	}
-	lags := map[string]uint64{}
-	for _, source := range info.Sources {
-		lags[source.Name] += source.Lag
-	}
-	if info.Mirror != nil {
-		lags[info.Mirror.Name] = info.Mirror.Lag
-	}
 	s := info.State
 	return &jsplan.Store{Ownership: owner, Now: info.Now, Created: info.Created, Actual: info.Config, Consumers: s.Consumers, Messages: s.Messages,
-		First: s.First, Last: s.Last, Bytes: s.Bytes, Subjects: s.Subjects, Gaps: s.Gaps, Oldest: s.Oldest, Newest: s.Newest, Lags: lags}
+		First: s.First, Last: s.Last, Bytes: s.Bytes, Subjects: s.Subjects, Gaps: s.Gaps, Oldest: s.Oldest, Newest: s.Newest, Lags: info.lags()}
+}
+
+func (s *streamInfo) lags() map[string]uint64 {
+	if s == nil {
+		return nil
+	}
+	lags := map[string]uint64{}
+	for _, source := range s.Sources {
+		lags[source.Name] += source.Lag
+	}
+	if s.Mirror != nil {
+		lags[s.Mirror.Name] = s.Mirror.Lag
+	}
+	return lags
 }
 
 var routeKeys = []string{contract.KeyRepublish, contract.KeyTransform}

@@ -75,7 +75,8 @@ type Question struct {
 	travel.Place
 	About    Topic
 	Since    time.Time // for FirstSince
-	After    uint64    // for FirstAfter and SizeOfNext, a sequence
+	After    uint64    // for FirstAfter, a sequence
+	Through  uint64    // for LargerOfLastTwo, the last sequence that counts
 	Subjects string    // for Holds and FirstAfter, patterns with spaces between them
 	Except   string    // for Holds, the patterns whose messages do not count
 	Advice   Advice    // for Helps
@@ -86,13 +87,14 @@ type Topic int
 
 // The topics. Answers about Counts can make other questions needless.
 const (
-	Counts     Topic = iota // how many messages there are of each subject
-	Holds                   // whether some subjects have a message
-	FirstSince              // which message is the first since a time
-	FirstAfter              // which message of some subjects is the first after a sequence
-	RollsUp                 // whether the first message is a rollup of the whole stream
-	SizeOfNext              // how large the message with the next sequence is
-	Helps                   // whether an advice helps
+	Counts          Topic = iota // how many messages there are of each subject
+	Holds                        // whether some subjects have a message
+	FirstSince                   // which message is the first since a time
+	FirstAfter                   // which message of some subjects is the first after a sequence
+	RollsUp                      // whether the first message is a rollup of the whole stream
+	LargerOfLastTwo              // how large the larger of the last two messages is
+	LagsAfterRetry               // which lags the sources or the mirror have after a [RetryInterval]
+	Helps                        // whether an advice helps
 )
 
 // Answer has the field that fits its question. The zero value says that it is not known.
@@ -100,6 +102,7 @@ type Answer struct {
 	Counts map[subject.Pattern]uint64
 	First  uint64
 	Size   uint64
+	Lags   map[string]uint64
 	None   bool
 	Helps  bool
 }

@@ -1,7 +1,9 @@
 package assess
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 )
@@ -37,34 +39,47 @@ func (k link) limitsWithoutRoom() (settings []string) {
 	return settings
 }
 
+// lag returns what the server reports for a link that may be waiting. That leaves out the newest messages until the link has tried again.
+func (k link) lag() uint64 {
+	lag := k.to.Lags[k.from.Stream]
+	if k.to.Now.Sub(k.from.Newest) > RetryInterval {
+		return lag
+	}
+	return max(lag, k.to.ask(Question{Place: k.to.Place, About: LagsAfterRetry}).Lags[k.from.Stream])
+}
+
+// RetryInterval is ample time for a waiting source or mirror to try again, which it does every two seconds.
+const RetryInterval = 4 * time.Second
+
 // mayWaitAtLarge reports whether the next copy may be above max_msg_size. Without a lag, that is one of the last two that the link takes.
 func (k link) mayWaitAtLarge() bool {
-	fits := func(size uint64) bool { return size+sourceHeader <= k.limit(messageSize) }
+	const header = 80 // of a copy, without the origin's name and the subject
+	fits := func(size uint64) bool {
+		return size > 0 && size+header+uint64(len(k.from.Stream)) <= k.limit(messageSize)
+	}
 	if k.limit(messageSize) == 0 || k.from.Messages == 0 || fits(k.from.Bytes) {
 		return false
 	}
-	if k.to.Lags[k.from.Stream] > 0 || k.selects != nil {
-		return true
+	var largest uint64
+	if k.selects == nil {
+		largest = k.from.ask(Question{Place: k.from.Place, About: LargerOfLastTwo, Through: k.from.Last}).Size
 	}
-	for back := range min(k.from.Messages, beyondLag) {
-		size := k.from.ask(Question{Place: k.from.Place, About: SizeOfNext, After: k.from.Last - back - 1}).Size
-		if size == 0 || !fits(size) {
-			return true
-		}
-	}
-	return false
+	allowed := uint64(max(0, resources.Number(k.from.Actual[messageSize])))
+	return !fits(cmp.Or(largest, allowed)) || k.lag() > 0
 }
-
-// beyondLag is the number of messages that a lag leaves out: the one in hand, and the next.
-const beyondLag = 2
 
 // uncopied counts the messages of the origin that a running source has yet to copy.
 func (k link) uncopied() Amount {
+	const beyondLag = 2 // see [jsplan.Store]
 	lag := k.to.Lags[k.from.Stream]
+	mayWait := k.limitsWithoutRoom() != nil || k.mayWaitAtLarge()
+	if mayWait {
+		lag = k.lag()
+	}
 	n := min(lag+beyondLag, k.from.Messages)
 	switch {
 	case lag > 0:
-	case k.limitsWithoutRoom() == nil && !k.mayWaitAtLarge():
+	case !mayWait:
 		n = 0
 	case k.hasOwnSubjects():
 		missed, _ := k.missed()

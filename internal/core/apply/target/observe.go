@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/base/retry"
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/apply/assess"
@@ -37,6 +38,11 @@ func measure(ctx context.Context, change assess.Change, session *provision.Sessi
 			return harms
 		}
 		first := slices.Min(slice.Map(harms.Open, func(q assess.Question) assess.Topic { return q.About }))
+		if first == assess.LagsAfterRetry {
+			done := retry.Announce(ctx, "sources to report what they have yet to copy", assess.RetryInterval)
+			_ = retry.Sleep(ctx, assess.RetryInterval) // the next request fails too if the context has ended
+			done()
+		}
 		var open []assess.Question
 		for _, q := range harms.Open {
 			if _, known := change.Answers[q]; !known && q.About == first {
@@ -66,8 +72,10 @@ func answer(ctx context.Context, q assess.Question, session *provision.Session) 
 	case assess.RollsUp:
 		a.First = session.Rollup(ctx, q.Account, q.Stream)
 		a.None = a.First == provision.NoMessage
-	case assess.SizeOfNext:
-		a.Size = provision.MessageSize(ctx, session, q.Account, q.Stream, q.After+1)
+	case assess.LargerOfLastTwo:
+		a.Size = provision.LargerOfLastTwo(ctx, session, q.Account, q.Stream, q.Through)
+	case assess.LagsAfterRetry:
+		a.Lags = provision.Lags(ctx, session, q.Account, q.Stream)
 	case assess.FirstSince:
 		a.First = session.FirstSince(ctx, q.Account, q.Stream, q.Since)
 	}
