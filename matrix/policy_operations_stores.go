@@ -295,12 +295,13 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 		store := c.Resources[r.store.name]
 		reached := subject.Common(heldIn(c, store), cmp.Or(r.filter.reach, ">"))
 		gone := len(held) > 0 && contract.HeldWithin(c, store, capturedBy, cmp.Or(r.filter.reach, ">")) == nil
-		renamed := transformed(c, store, cmp.Or(r.filter.reach, ">"))
-		if gone && renamed != "" { // the stream may still hold messages under their old subjects
+		renamed := newNames(c, store, cmp.Or(r.filter.reach, ">"))
+		readsAll := func(p subject.Pattern) bool { return pr.readsAll(r.store, p) }
+		if gone && len(renamed) > 0 { // the stream may still hold messages under their old subjects
 			reached = append(reached, r.filter.reach)
 		}
 		switch {
-		case !gone, pr.drains(c, r), renamed != "" && pr.readsAll(r.store, renamed):
+		case !gone, pr.drains(c, r), slices.ContainsFunc(renamed, readsAll):
 		case len(reached) > 0:
 			r.filter.fail("matches no new message of stream "+r.store.name+", because a subject_transform renames them",
 				"write the new subjects; this filter can stay beside them, for the messages that are stored already")
@@ -318,12 +319,18 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 	}
 }
 
-// transformed returns the new name that the transforms of a stream and of its origins give some subjects, or "".
-func transformed(c *contract.Contract, store *contract.Resource, subjects subject.Pattern) (renamed subject.Pattern) {
+// newNames returns the names that the transforms of a stream and of its origins may give some subjects.
+func newNames(c *contract.Contract, store *contract.Resource, subjects subject.Pattern) []subject.Pattern {
+	const most = 1000 // each transform can double the names
+	names := []subject.Pattern{subjects}
 	for _, origin := range slices.Backward(c.Origins(store)) {
-		renamed = cmp.Or(contract.Rerouted(origin, contract.KeyTransform, cmp.Or(renamed, subjects)), renamed)
+		for _, name := range names[:min(len(names), most)] {
+			if renamed := contract.Rerouted(origin, contract.KeyTransform, name); renamed != "" {
+				names = append(names, renamed)
+			}
+		}
 	}
-	return renamed
+	return names[1:]
 }
 
 // heldBy lists the subjects that a stream may store. An unmanaged stream without declared subjects may store any.
