@@ -135,13 +135,13 @@ func (l Lister) AllAmong(ctx context.Context, wide subject.Pattern, narrower []s
 func (l Lister) countAmong(ctx context.Context, wide subject.Pattern, narrower []subject.Pattern) (among, isSure bool) {
 	var added subject.Table[subject.Pattern]
 	var sum, most int
-	removed := uint64(math.MaxUint64) // at the first count
+	var inStream uint64 // the most subjects that the stream has had at a count
 	for _, filter := range narrower {
 		part, err := l.page(ctx, string(filter), math.MaxInt32)
 		if err != nil {
 			return false, true
 		}
-		removed = min(removed, part.State.LastSeq-part.State.Msgs)
+		inStream = max(inStream, part.State.NumSubjects)
 		most = max(most, part.Total)
 		if added.Overlapping(filter) == nil {
 			added.Add(filter, filter)
@@ -149,7 +149,7 @@ func (l Lister) countAmong(ctx context.Context, wide subject.Pattern, narrower [
 		}
 	}
 	whole, err := l.page(ctx, string(wide), math.MaxInt32)
-	return err == nil && max(sum, most) == whole.Total, whole.State.LastSeq-whole.State.Msgs <= removed
+	return err == nil && max(sum, most) == whole.Total, whole.State.NumSubjects >= inStream
 }
 
 // InParts is [Lister.FewSubjects] for each of some filters, for a caller whose whole list is too large. It leaves out a part that is too.
