@@ -23,11 +23,11 @@ import (
 type comparison struct {
 	Change
 	before, after *side
-	notes         map[note][]string             // the profiles that each is about
-	silent        map[end][]subject.Pattern     // see unwritten
-	had           map[owner][]travel.View       // the origins of all that a receiver had
-	unread        map[[2]travel.Place]string    // see unreadPartition
-	captured      func() *subject.Table[*Store] // [Change.capturing], asked once
+	notes         map[note][]string                   // the profiles that each is about
+	silent        map[end][]subject.Pattern           // see unwritten
+	had           map[owner][]travel.View             // the origins of all that a receiver had
+	unread        map[[2]travel.Place]subject.Pattern // see unreadPartition
+	captured      func() *subject.Table[*Store]       // [Change.capturing], asked once
 }
 
 // note is an item whose text may end in some profiles.
@@ -46,7 +46,7 @@ func (c Change) Flows() ([]apply.Item, error) {
 		return nil, err
 	}
 	x := &comparison{Change: c, before: before, after: after, notes: map[note][]string{}, silent: map[end][]subject.Pattern{},
-		had: map[owner][]travel.View{}, unread: map[[2]travel.Place]string{}, captured: sync.OnceValue(c.capturing)}
+		had: map[owner][]travel.View{}, unread: map[[2]travel.Place]subject.Pattern{}, captured: sync.OnceValue(c.capturing)}
 	for _, e := range after.receivers.all {
 		x.gained(e)
 		x.unfed(e)

@@ -89,9 +89,9 @@ func (x *comparison) ofConsumer(found *findings, s *Store, d delivery, routes ma
 	lost := x.before.only(origins, now)
 	switch {
 	case d.beside != "":
-		what, isHarm := x.misrouted(lost, now, routes)
+		what, isHarm := x.misrouted(s, lost, now, routes)
 		if what != "" {
-			found.say(d, harmIf(isHarm || s.retention() == interest), "with the changed route, it no longer gets "+what+remedy)
+			found.say(d, harmIf(isHarm), "with the changed route, it no longer gets "+what+remedy)
 		}
 	case len(lost) == 0 || d.consumer.Left:
 	case len(d.was)+len(d.is) == 0:
@@ -102,19 +102,21 @@ func (x *comparison) ofConsumer(found *findings, s *Store, d delivery, routes ma
 }
 
 // misrouted describes what a consumer loses by new routes, or returns "". now are its origins, the first of which is its own stream.
-func (x *comparison) misrouted(lost []flow, now []travel.View, routes map[travel.Place]string) (what string, isHarm bool) {
+func (x *comparison) misrouted(s *Store, lost []flow, now []travel.View, routes map[travel.Place]string) (what string, isHarm bool) {
 	if at := slices.IndexFunc(lost, x.isStillAccepted); at >= 0 {
 		return "messages such as " + lost[at].witness, true
 	}
-	own := now[0].Place
-	selects := resources.Uncovered(x.after.Holds(own), patterns(now[0].May.Sub.Allow)) != ""
+	selects := resources.Uncovered(x.after.Holds(s.Place), patterns(now[0].May.Sub.Allow)) != ""
 	for _, v := range now {
 		if !selects || !strings.Contains(strings.ToLower(routes[v.Place]), "{{partition") {
 			continue
 		}
-		what = "the messages that " + v.Stream + " puts into another partition" // nobody knows which those are
-		if unread := x.unreadPartition(v.Place, own); unread != "" {
-			return what + ", and no line is seen to read " + unread, true
+		what = "the messages that " + v.Stream + " puts into another partition"
+		if s.retention() == interest {
+			return what, true
+		}
+		if unread := x.unreadPartition(v.Place, s.Place); unread != "" {
+			return what + ", and " + string(unread) + " may lack a reader", true
 		}
 	}
 	if x.before.Cut || x.after.Cut {
@@ -124,49 +126,6 @@ func (x *comparison) misrouted(lost []flow, now []travel.View, routes map[travel
 		what += "; other lines get those, and may process them before older ones of the same subject"
 	}
 	return what, false
-}
-
-// unreadPartition returns a partition of one stream's routes that no line of another stream selects, or "". A line for all of that
-// stream does not count, because it cannot tell which messages another line has left.
-func (x *comparison) unreadPartition(router, reader travel.Place) string {
-	key := [2]travel.Place{router, reader}
-	if unread, known := x.unread[key]; known {
-		return unread
-	}
-	held := x.after.Holds(reader)
-	var selected subject.Table[subject.Pattern]
-	for _, line := range x.Next.Lines(reader) {
-		if resources.Uncovered(held, line.Reach()) == "" || line.ofHolders() {
-			continue
-		}
-		for _, filter := range line.Reach() {
-			selected.Add(filter, filter)
-		}
-	}
-	partitions := routesOf(x.Next.configAt(router)).partitions()
-	x.unread[key] = ""
-	if partitions == nil { // the version does not declare that route
-		partitions = everything
-	}
-	for _, p := range partitions {
-		stored := subject.Common(held, p)
-		if stored == nil || resources.Uncovered(stored, selected.Overlapping(p)) != "" {
-			x.unread[key] = string(p)
-			break
-		}
-	}
-	return x.unread[key]
-}
-
-// partitions returns the subjects of each partition that a stream's own routes make.
-func (r routeSettings) partitions() (all []subject.Pattern) {
-	if t := r.Transform; t != nil {
-		all = renaming.Partitions(t.Source, t.Destination)
-	}
-	if t := r.RePublish; t != nil {
-		all = append(all, renaming.Partitions(t.Source, t.Destination)...)
-	}
-	return all
 }
 
 // isStillAccepted reports whether a stream stores the messages of a flow after the change. Otherwise their publisher gets an error.

@@ -1,0 +1,65 @@
+package assess
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/renaming"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
+)
+
+// Nobody knows which messages change their partition. That does no harm if each service that reads single partitions reads them all.
+
+// unreadPartition returns a partition of one stream's routes that may lack a reader on another stream, or "".
+func (x *comparison) unreadPartition(router, reader travel.Place) subject.Pattern {
+	key := [2]travel.Place{router, reader}
+	if _, known := x.unread[key]; !known {
+		x.unread[key] = leastRead(routesOf(x.Next.configAt(router)).partitions(), x.after.Holds(reader), x.Next.Lines(reader))
+	}
+	return x.unread[key]
+}
+
+// leastRead returns a partition that fewer lines read in full than read some other one, or that none reads. A filter for several
+// partitions does not count, because it may be another service's, or have a placeholder for which no user exists.
+func leastRead(partitions, held []subject.Pattern, lines []Line) subject.Pattern {
+	var table subject.Table[subject.Pattern]
+	for _, p := range partitions {
+		table.Add(p, p)
+	}
+	inFull := map[subject.Pattern]int{}
+	atAll := map[subject.Pattern]int{}
+	most := 1
+	for _, line := range lines {
+		for _, filter := range line.Reach() {
+			read := table.Overlapping(filter)
+			if len(read) != 1 {
+				continue
+			}
+			atAll[read[0]]++
+			most = max(most, atAll[read[0]])
+			stored := subject.Common(held, read[0])
+			if stored != nil && resources.Uncovered(stored, []subject.Pattern{filter}) == "" && !line.ofHolders() {
+				inFull[read[0]]++
+			}
+		}
+	}
+	if at := slices.IndexFunc(partitions, func(p subject.Pattern) bool { return inFull[p] < most }); at >= 0 {
+		return partitions[at]
+	}
+	return ""
+}
+
+// partitions returns the subjects of each partition that a stream's own routes make. If none is known, all subjects are one.
+func (r routeSettings) partitions() (all []subject.Pattern) {
+	if t := r.Transform; t != nil {
+		all = renaming.Partitions(t.Source, t.Destination)
+	}
+	if t := r.RePublish; t != nil {
+		all = append(all, renaming.Partitions(t.Source, t.Destination)...)
+	}
+	if all == nil {
+		return everything
+	}
+	return all
+}
