@@ -1,7 +1,6 @@
 package assess
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -45,7 +44,11 @@ func (k link) lag() uint64 {
 	if k.to.Now.Sub(k.from.Newest) > RetryInterval {
 		return lag
 	}
-	return max(lag, k.to.ask(Question{Place: k.to.Place, About: LagsAfterRetry}).Lags[k.from.Stream])
+	later, known := k.to.ask(Question{Place: k.to.Place, About: LagsAfterRetry}).Lags[k.from.Stream]
+	if !known {
+		return k.from.Messages
+	}
+	return max(lag, later)
 }
 
 // RetryInterval is ample time for a waiting source or mirror to try again, which it does every two seconds.
@@ -64,13 +67,15 @@ func (k link) mayWaitAtLarge() bool {
 	if k.selects == nil {
 		largest = k.from.ask(Question{Place: k.from.Place, About: LargerOfLastTwo, Through: k.from.Last}).Size
 	}
-	allowed := uint64(max(0, resources.Number(k.from.Actual[messageSize])))
-	return !fits(cmp.Or(largest, allowed)) || k.lag() > 0
+	return !fits(largest) || k.lag() > 0
 }
 
-// uncopied counts the messages of the origin that a running source has yet to copy.
+// uncopied counts the messages of the origin that a source has yet to copy.
 func (k link) uncopied() Amount {
 	const beyondLag = 2 // see [jsplan.Store]
+	if k.to.isLost() {
+		return Amount{N: k.from.Messages, Bound: true}
+	}
 	lag := k.to.Lags[k.from.Stream]
 	mayWait := k.limitsWithoutRoom() != nil || k.mayWaitAtLarge()
 	if mayWait {
@@ -115,10 +120,12 @@ func (k link) missed() (messages, bytes uint64) {
 // leftBehind is about a source that is removed before it has caught up. An origin with interest retention kept those messages for it.
 func (b *backlog) leftBehind(found *findings, k link) {
 	goesOn := func(other link) bool { return other.is && other.joinsAs(k) }
-	if k.kind != source || !k.was || b.Deleted || k.from.Deleted || slices.ContainsFunc(b.links, goesOn) {
+	wouldRefill := b.isLost() && k.hasCopied
+	wouldCopy := k.kind == source && (k.was || wouldRefill)
+	if !wouldCopy || b.Deleted || k.from.Deleted || slices.ContainsFunc(b.links, goesOn) {
 		return
 	}
-	isLost := k.from.retention() == interest
+	isLost := k.was && k.from.retention() == interest
 	text := "has yet to copy %s from " + k.from.Label + ", and never will"
 	if isLost {
 		text += "; " + k.from.Label + " deletes those for which no other consumer waits"

@@ -46,7 +46,9 @@ var (
 	judgeStarved  = newJudgeKind("starved", `with the changed route`, `no longer reach|no longer gets|no profile writes|can skip|keeps no message|drops each|refuses messages`)
 	judgePassed   = newJudgeKind("passed over", `passes over FIGURE stored .* may delete`, `passes over`)
 	judgeLeftOut  = newJudgeKind("left out by a new source", "", `only what is newer`, `Nats-Rollup deletes`)
-	judgeStopped  = newJudgeKind("a call stops", `cannot log in again|loses subscriptions`, `.`)
+	// A restart has taken the stream, and only the control copies its messages again.
+	judgeNotRefilled = newJudgeKind("not copied again", "", `has yet to copy`, judgeDeleted.words.String())
+	judgeStopped     = newJudgeKind("a call stops", `cannot log in again|loses subscriptions`, `.`)
 
 	judgeKinds = []*judgeKind{judgeDeleted, judgeStranded, judgeRepeated, judgeTaken, judgeDoubled, judgeReplayed, judgeStarved, judgePassed, judgeStopped}
 )
@@ -137,10 +139,16 @@ func (m judgeMessage) in(where string) string {
 func (t judgeTrial) deleted() (found []judgeHarm) {
 	for _, stream := range sorted.Keys(t.control.kept) {
 		for _, m := range t.control.kept[stream] {
-			if t.changed.kept.times(stream, m.number)+t.control.unwanted.times(stream, m.number) == 0 {
-				found = append(found, judgeHarm{kind: judgeDeleted, what: m.in(stream), names: []string{stream, stream + "/"},
-					needsConsent: !t.isSuperseded(stream, m), isRecent: true})
+			if t.changed.kept.times(stream, m.number)+t.control.unwanted.times(stream, m.number) > 0 {
+				continue
 			}
+			harm := judgeHarm{kind: judgeDeleted, what: m.in(stream), names: []string{stream, stream + "/"},
+				needsConsent: !t.isSuperseded(stream, m), isRecent: true}
+			if !slices.ContainsFunc(t.changed.before, func(s changeStream) bool { return s.name() == stream }) {
+				harm.kind = judgeNotRefilled
+				harm.needsConsent = false
+			}
+			found = append(found, harm)
 		}
 	}
 	return found
