@@ -128,9 +128,8 @@ func (s *Session) FirstSince(ctx context.Context, account, stream string, since 
 func (s *Session) Rollup(ctx context.Context, account, stream string) (seq uint64) {
 	s.search(ctx, account, stream, func(find finder) {
 		m, err := find(map[string]any{"seq": 1, "next_by_subj": ">"})
-		headers, _ := nats.DecodeHeadersMsg(m.Headers) // nil if it has none
 		seq = m.Seq
-		if err == nil && !strings.EqualFold(headers.Get(nats.MsgRollup), nats.MsgRollupAll) {
+		if err == nil && !strings.EqualFold(m.header(nats.MsgRollup), nats.MsgRollupAll) {
 			seq = NoMessage
 		}
 	})
@@ -168,6 +167,36 @@ func (find finder) before(seq uint64) (last foundMessage, _ error) {
 		}
 	}
 	return last, nil
+}
+
+// MessageIDs returns the Nats-Msg-Id of each message of a stream, or nil if those are not known or too many. none means that its first
+// messages have none, which is taken for the habit of its publishers.
+func MessageIDs(ctx context.Context, s *Session, account, stream string) (all []string, none bool) {
+	const most = 256
+	s.search(ctx, account, stream, func(find finder) {
+		var ids []string
+		var seq uint64
+		for range most {
+			m, err := find(map[string]any{"seq": seq + 1, "next_by_subj": ">"})
+			if jsapi.CodeOf(err) == jsapi.CodeNoMessage {
+				all = ids
+				break
+			} else if err != nil {
+				return
+			}
+			seq = m.Seq
+			if id := m.header(nats.MsgIdHdr); id != "" {
+				ids = append(ids, id)
+			}
+		}
+		none = ids == nil
+	})
+	return all, none
+}
+
+func (m foundMessage) header(name string) string {
+	headers, _ := nats.DecodeHeadersMsg(m.Headers) // nil if it has none
+	return headers.Get(name)
 }
 
 // Lags returns the lags of a stream's sources or of its mirror, by name. It returns nil after an error.

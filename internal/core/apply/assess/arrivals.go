@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -37,6 +38,29 @@ func (b *backlog) ofArrivals() []apply.Item {
 	return append(items, b.answersForOrigin()...)
 }
 
+// readMoves marks the streams on the way from an origin to a copy that a reader of that origin begins to read. What they leave out is
+// news to that reader, even if the route is old.
+func (l *ledger) readMoves() {
+	copies := slice.Filter(l.streams, func(b *backlog) bool { return len(b.links) > 0 })
+	if len(copies) == 0 || l.change.Old == nil || !l.change.Edited {
+		return
+	}
+	before := l.change.Old.readers()
+	after := l.change.Next.readers()
+	for _, b := range copies {
+		joining := slice.Filter(after[b.Place], func(profile string) bool { return !slices.Contains(before[b.Place], profile) })
+		if len(joining) == 0 {
+			continue
+		}
+		for _, r := range slice.Filter(b.origins(), route.is) {
+			moves := slices.ContainsFunc(before[r.origin.Place], func(profile string) bool { return slices.Contains(joining, profile) })
+			for _, k := range r.links {
+				k.to.leadsToMover = k.to.leadsToMover || moves
+			}
+		}
+	}
+}
+
 // ofGaps is about the messages of its origin that a link leaves out or copies again.
 func (b *backlog) ofGaps(found *findings, k link) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
@@ -54,7 +78,7 @@ func (b *backlog) ofGaps(found *findings, k link) {
 	if k.kind != republish && k.was && k.is && k.from.Alters("retention") && k.from.retention() == interest {
 		say("can miss messages of " + k.from.Label + " at the next restart, because it has no durable consumer there yet; pause the publishers then")
 	}
-	isNews := !k.was || b.Alters(messageSize) || k.from.Alters(messageSize)
+	isNews := !k.was || b.leadsToMover || b.Alters(messageSize) || k.from.Alters(messageSize)
 	if k.is && k.kind == source && isNews && k.lowers(messageSize) {
 		say("stops copying from " + k.from.Label + " at the first message that is above its " + messageSize)
 	}
@@ -63,7 +87,11 @@ func (b *backlog) ofGaps(found *findings, k link) {
 // dropped is about a new route by republishing, which sends each message once and with the publisher's headers.
 func (b *backlog) dropped(found *findings) {
 	for _, r := range b.origins() {
-		if len(r.links) == 0 || r.links[0].kind != republish || r.links[0].was || !r.is() {
+		if len(r.links) == 0 || r.links[0].kind != republish || !r.is() {
+			continue
+		}
+		isNews := !r.was() || len(r.links) == 1 && b.leadsToMover
+		if !isNews {
 			continue
 		}
 		text := "drops each message that " + r.origin.Label + " republishes and that it cannot store at once, or that has a header such as Nats-Expected-Stream"
@@ -162,7 +190,14 @@ func (r route) carries() bool {
 // isNew reports whether the change opens one of the routes, or may lead further subjects into them.
 func (f fork) isNew() bool {
 	opens := func(k link) bool { return k.is && !k.was }
-	return slices.ContainsFunc(f.one.links, opens) || slices.ContainsFunc(f.other.links, opens) || f.one.origin.Alters("subjects")
+	isOpened := slices.ContainsFunc(f.one.links, opens) || slices.ContainsFunc(f.other.links, opens)
+	return isOpened || f.one.origin.Alters("subjects") || f.changesTransform()
+}
+
+// changesTransform reports whether a stream on one of the routes gives new messages other subjects.
+func (f fork) changesTransform() bool {
+	changes := func(k link) bool { return k.to.Alters(contract.KeyTransform) }
+	return f.one.origin.Alters(contract.KeyTransform) || slices.ContainsFunc(slices.Concat(f.one.links, f.other.links), changes)
 }
 
 // doubled is about the messages that get to the stream by two routes.

@@ -356,12 +356,12 @@ func (b *backlog) holdsAllFor(f fork, other *backlog, after uint64) bool {
 	return keeps && b.First <= first && b.Gaps == 0 && !b.Deleted && !deletes
 }
 
-// hasRoomFor reports whether the limits of the stream let it keep what a link brings.
+// hasRoomFor reports whether the settings of the stream let it keep what a link brings.
 func (b *backlog) hasRoomFor(k link) bool {
 	tooLow := func(limit string) bool {
 		isShared := limit != "max_age" && len(b.links) > 1 && resources.Number(b.Next()[limit]) > 0
 		return k.lowers(limit) || isShared
 	}
 	overflows := k.begins() && slices.ContainsFunc([]string{"max_msgs", "max_msgs_per_subject", "max_bytes", "max_age"}, tooLow)
-	return !overflows && !k.lowers(messageSize)
+	return !overflows && !k.lowers(messageSize) && !b.mayLoseToHeaders(k)
 }

@@ -27,12 +27,12 @@ func (b *backlog) allows(setting string) bool { return b.Next()[setting] == true
 func (b *backlog) ofHeaders(found *findings) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
 	sources := slice.Filter(b.links, func(k link) bool { return k.kind == source && k.is })
-	isNew := func(k link) bool { return !k.was && !k.returns }
+	isNew := func(k link) bool { return !k.was && !k.returns || b.leadsToMover }
 	for _, k := range sources {
 		if b.allows(rollups) && k.from.mayGetRollups() && (isNew(k) || b.Alters(rollups) || k.from.Alters(rollups)) {
 			say("a message of " + k.from.Label + " with the header Nats-Rollup deletes messages here too")
 		}
-		if b.allows(counters) && !k.from.allows(counters) && !k.was {
+		if b.allows(counters) && !k.from.allows(counters) && (!k.was || b.leadsToMover) {
 			say("stops copying from " + k.from.Label + " at the first message that is no increment")
 		}
 	}
@@ -81,6 +81,28 @@ func (b *backlog) rolledUp(found *findings) {
 		cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
 		found.count(cause, apply.Deletes, Amount{N: lost, Bound: true}, "message", "if "+l.origin.Label+" holds a rollup, that deletes %s")
 	}
+}
+
+// mayLoseToHeaders reports whether the stream may drop or delete what a source brings in this run, for the headers of another source.
+func (b *backlog) mayLoseToHeaders(k link) bool {
+	return k.begins() && slices.ContainsFunc(b.links, func(other link) bool {
+		if other.kind != source || !other.is || other.from == k.from || other.from.Messages == 0 {
+			return false
+		}
+		rollsUp := b.allows(rollups) && other.begins() && other.from.mayHoldFullRollup()
+		return rollsUp || resources.Number(b.Next()["duplicate_window"]) > 0 && k.from.mayShareID(other.from)
+	})
+}
+
+// mayShareID reports whether two streams may each hold a message with the same Nats-Msg-Id.
+func (b *backlog) mayShareID(other *backlog) bool {
+	own := b.ask(Question{Place: b.Place, About: MessageIDs})
+	theirs := other.ask(Question{Place: other.Place, About: MessageIDs})
+	if own.None || theirs.None {
+		return false
+	}
+	isShared := func(id string) bool { return slices.Contains(theirs.IDs, id) }
+	return own.IDs == nil || theirs.IDs == nil || slices.ContainsFunc(own.IDs, isShared)
 }
 
 // answersForOrigin is about a mirror that keeps less than its origin. Whenever a server stores the mirror's settings, it sets

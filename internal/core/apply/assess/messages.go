@@ -46,6 +46,7 @@ type backlog struct {
 	before, after lineIndex
 	links         []link   // those that lead into it
 	copier        *backlog // a stream whose source or mirror reads it after the run, or nil
+	leadsToMover  bool     // a profile that has read an origin of the stream begins to read its copies
 	transforms    []renaming.Rename
 	routes        []route           // see [backlog.origins]
 	mayHave       []subject.Pattern // see [backlog.mayHold]
@@ -70,6 +71,7 @@ func newLedger(c *Change, asked *inquiry) *ledger {
 	}
 	l.readLinks()
 	l.readGains()
+	l.readMoves()
 	return l
 }
 

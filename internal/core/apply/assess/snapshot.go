@@ -92,6 +92,7 @@ const (
 	FirstSince                   // which message is the first since a time
 	FirstAfter                   // which message of some subjects is the first after a sequence
 	RollsUp                      // whether the first message is a rollup of the whole stream
+	MessageIDs                   // which Nats-Msg-Id the messages have
 	LargerOfLastTwo              // how large the larger of the last two messages is
 	LagsAfterRetry               // which lags the sources or the mirror have after a [RetryInterval]
 	Helps                        // whether an advice helps
@@ -102,6 +103,7 @@ type Answer struct {
 	Counts map[subject.Pattern]uint64
 	First  uint64
 	Size   uint64
+	IDs    []string
 	Lags   map[string]uint64
 	None   bool
 	Helps  bool

@@ -111,7 +111,7 @@ func (l *ledger) republishedAgain() (items []apply.Item) {
 func (m overlap) wasComplete() bool {
 	grows := func(k link) bool { return k.kind == republish && k.from.wantsMore() }
 	hasGrown := m.first.wantsMore() || m.second.wantsMore() || slices.ContainsFunc(slices.Concat(m.one.links, m.other.links), grows)
-	return m.one.was() && m.other.was() && !hasGrown
+	return m.one.was() && m.other.was() && !hasGrown && !m.changesTransform()
 }
 
 // gainsInterest reports whether a stream that had interest retention begins to store, and so to republish, further subjects.
