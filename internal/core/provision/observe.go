@@ -169,27 +169,35 @@ func (find finder) before(seq uint64) (last foundMessage, _ error) {
 	return last, nil
 }
 
-// MessageIDs returns the Nats-Msg-Id of each message of a stream, or nil if those are not known or too many. none means that its first
-// messages have none, which is taken for the habit of its publishers.
-func MessageIDs(ctx context.Context, s *Session, account, stream string) (all []string, none bool) {
-	const most = 256
+// MessageIDs reads the newest messages of a stream, up to a sequence. It returns their Nats-Msg-Id only if it has seen all messages.
+// none means that they have no ids, which is taken for the habit of the stream's publishers.
+func MessageIDs(ctx context.Context, s *Session, account, stream string, lastSeq uint64) (all []string, none bool) {
+	const newest = 64
 	s.search(ctx, account, stream, func(find finder) {
+		first, err := find(map[string]any{"seq": 1, "next_by_subj": ">"})
+		if err != nil {
+			return
+		}
+		from := max(first.Seq, lastSeq-min(lastSeq, newest-1))
 		var ids []string
-		var seq uint64
-		for range most {
-			m, err := find(map[string]any{"seq": seq + 1, "next_by_subj": ">"})
+		var seen int
+		for seq := from; seq <= lastSeq; seen++ {
+			m, err := find(map[string]any{"seq": seq, "next_by_subj": ">"})
 			if jsapi.CodeOf(err) == jsapi.CodeNoMessage {
-				all = ids
 				break
-			} else if err != nil {
+			}
+			if err != nil {
 				return
 			}
-			seq = m.Seq
+			seq = m.Seq + 1
 			if id := m.header(nats.MsgIdHdr); id != "" {
 				ids = append(ids, id)
 			}
 		}
-		none = ids == nil
+		none = ids == nil && seen > 0
+		if from == first.Seq {
+			all = ids
+		}
 	})
 	return all, none
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/base/sorted"
 	"github.com/cotalctl/cotalctl/internal/base/textfmt"
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
@@ -83,26 +84,51 @@ func (b *backlog) rolledUp(found *findings) {
 	}
 }
 
-// mayLoseToHeaders reports whether the stream may drop or delete what a source brings in this run, for the headers of another source.
+// mayLoseToHeaders reports whether the stream may drop or delete what a source brings, for the headers of another origin's messages.
 func (b *backlog) mayLoseToHeaders(k link) bool {
-	return k.begins() && slices.ContainsFunc(b.links, func(other link) bool {
-		if other.kind != source || !other.is || other.from == k.from || other.from.Messages == 0 {
+	isComplete := k.was && k.hasOwnSubjects() && k.lacksNoCopy()
+	if k.kind != source || isComplete {
+		return false
+	}
+	return slices.ContainsFunc(b.origins(), func(r route) bool {
+		if len(r.links) == 0 || !r.is() {
 			return false
 		}
-		rollsUp := b.allows(rollups) && other.begins() && other.from.mayHoldFullRollup()
-		return rollsUp || resources.Number(b.Next()["duplicate_window"]) > 0 && k.from.mayShareID(other.from)
+		if r.links[len(r.links)-1].equals(k) {
+			return b.clashing()[r.origin]
+		}
+		return b.allows(rollups) && r.brought(everything).N > 0 && r.origin.mayHoldFullRollup()
 	})
 }
 
-// mayShareID reports whether two streams may each hold a message with the same Nats-Msg-Id.
-func (b *backlog) mayShareID(other *backlog) bool {
-	own := b.ask(Question{Place: b.Place, About: MessageIDs})
-	theirs := other.ask(Question{Place: other.Place, About: MessageIDs})
-	if own.None || theirs.None {
-		return false
+// findClashes returns the origins that may hold a Nats-Msg-Id which the stream also gets from another origin, or from its own publishers.
+func (b *backlog) findClashes() map[*backlog]bool {
+	var origins []*backlog
+	for _, r := range b.origins() {
+		hasPublished := r.origin.stored(r.origin.entering(), nil).N > 0
+		if r.is() && hasPublished {
+			origins = slice.AppendNew(origins, r.origin)
+		}
 	}
-	isShared := func(id string) bool { return slices.Contains(theirs.IDs, id) }
-	return own.IDs == nil || theirs.IDs == nil || slices.ContainsFunc(own.IDs, isShared)
+	if len(origins) < 2 || resources.Number(b.Next()["duplicate_window"]) == 0 {
+		return nil
+	}
+	idsOf := func(o *backlog) Answer { return o.ask(Question{Place: o.Place, About: MessageIDs, Through: o.Last}) }
+	origins = slice.Filter(origins, func(o *backlog) bool { return !idsOf(o).None })
+	holders := map[string]int{}
+	hasUnseen := false
+	for _, o := range origins {
+		hasUnseen = hasUnseen || idsOf(o).IDs == nil
+		for _, id := range sorted.Set(idsOf(o).IDs) {
+			holders[id]++
+		}
+	}
+	clashing := map[*backlog]bool{}
+	for _, o := range origins {
+		isShared := slices.ContainsFunc(idsOf(o).IDs, func(id string) bool { return holders[id] > 1 })
+		clashing[o] = isShared || hasUnseen && len(origins) > 1
+	}
+	return clashing
 }
 
 // answersForOrigin is about a mirror that keeps less than its origin. Whenever a server stores the mirror's settings, it sets

@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
@@ -44,8 +45,9 @@ func leastRead(partitions, held []subject.Pattern, lines []Line) subject.Pattern
 			}
 		}
 	}
-	if at := slices.IndexFunc(partitions, func(p subject.Pattern) bool { return inFull[p] < most }); at >= 0 {
-		return partitions[at]
+	least := slices.MinFunc(partitions, func(a, b subject.Pattern) int { return cmp.Or(inFull[a]-inFull[b], atAll[a]-atAll[b]) })
+	if inFull[least] < most {
+		return least
 	}
 	return ""
 }

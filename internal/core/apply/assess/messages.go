@@ -48,9 +48,10 @@ type backlog struct {
 	copier        *backlog // a stream whose source or mirror reads it after the run, or nil
 	leadsToMover  bool     // a profile that has read an origin of the stream begins to read its copies
 	transforms    []renaming.Rename
-	routes        []route           // see [backlog.origins]
-	mayHave       []subject.Pattern // see [backlog.mayHold]
-	wantsMore     func() bool       // [backlog.gainsInterest], asked once
+	routes        []route                  // see [backlog.origins]
+	mayHave       []subject.Pattern        // see [backlog.mayHold]
+	wantsMore     func() bool              // [backlog.gainsInterest], asked once
+	clashing      func() map[*backlog]bool // [backlog.findClashes], asked once
 	deliveries    []delivery
 	made          map[string]*Consumer            // each consumer by its name, and one of each line by the line's name
 	holders       map[string]map[string]*Consumer // see ofHolder
@@ -64,6 +65,7 @@ func newLedger(c *Change, asked *inquiry) *ledger {
 		b.before = indexLines(c.Old, s.Place)
 		b.after = indexLines(c.Next, s.Place)
 		b.wantsMore = sync.OnceValue(b.gainsInterest)
+		b.clashing = sync.OnceValue(b.findClashes)
 		b.transforms = b.readTransforms()
 		b.readDeliveries()
 		l.streams = append(l.streams, b)

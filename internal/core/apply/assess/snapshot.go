@@ -76,7 +76,7 @@ type Question struct {
 	About    Topic
 	Since    time.Time // for FirstSince
 	After    uint64    // for FirstAfter, a sequence
-	Through  uint64    // for LargerOfLastTwo, the last sequence that counts
+	Through  uint64    // for LargerOfLastTwo and MessageIDs, the last sequence that counts
 	Subjects string    // for Holds and FirstAfter, patterns with spaces between them
 	Except   string    // for Holds, the patterns whose messages do not count
 	Advice   Advice    // for Helps

@@ -73,7 +73,7 @@ func answer(ctx context.Context, q assess.Question, session *provision.Session) 
 		a.First = session.Rollup(ctx, q.Account, q.Stream)
 		a.None = a.First == provision.NoMessage
 	case assess.MessageIDs:
-		a.IDs, a.None = provision.MessageIDs(ctx, session, q.Account, q.Stream)
+		a.IDs, a.None = provision.MessageIDs(ctx, session, q.Account, q.Stream, q.Through)
 	case assess.LargerOfLastTwo:
 		a.Size = provision.LargerOfLastTwo(ctx, session, q.Account, q.Stream, q.Through)
 	case assess.LagsAfterRetry:
