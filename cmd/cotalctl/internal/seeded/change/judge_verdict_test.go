@@ -144,14 +144,21 @@ func (t judgeTrial) deleted() (found []judgeHarm) {
 			}
 			harm := judgeHarm{kind: judgeDeleted, what: m.in(stream), names: []string{stream, stream + "/"},
 				needsConsent: !t.isSuperseded(stream, m), isRecent: true}
-			if !slices.ContainsFunc(t.changed.before, func(s changeStream) bool { return s.name() == stream }) {
+			if t.hasVanished(stream) {
 				harm.kind = judgeNotRefilled
 				harm.needsConsent = false
 			}
-			found = append(found, harm)
+			if _, isDeclared := t.changed.policy.stream(stream); isDeclared || !t.hasVanished(stream) {
+				found = append(found, harm)
+			}
 		}
 	}
 	return found
+}
+
+// hasVanished reports whether a restart has taken a stream before the change, with its messages and consumers.
+func (t judgeTrial) hasVanished(stream string) bool {
+	return !slices.ContainsFunc(t.changed.before, func(s changeStream) bool { return s.name() == stream })
 }
 
 // isSuperseded reports whether a source that returns has brought a newer message in the place of one of its own copies, as the stream's
@@ -179,6 +186,8 @@ func (t judgeTrial) undelivered(deleted []judgeHarm) (found []judgeHarm) {
 		}
 		switch {
 		case t.changed.times(d.service, d.number) > 0, t.changed.lockedOut(d), slices.Contains(t.changed.refused, d.number):
+			continue
+		case t.hasVanished(d.stream()) && !t.changed.selects(d): // the plan shows the line that it loses
 			continue
 		case d.number >= t.control.fresh:
 			was, _ := t.control.line(d)
@@ -226,7 +235,8 @@ func (t judgeTrial) repeated() (found []judgeHarm) {
 		inherited := len(forerunners) > 0 && t.control.times(d.service, d.number) == 0
 		sameWay := func(other judgeDelivery) bool { return other.number == d.number && other.consumer == d.consumer }
 		newWay := judgeCount(t.changed.got, sameWay) > judgeCount(t.control.got, sameWay)
-		if !newWay || !inherited && times <= max(1, t.control.times(d.service, d.number)) {
+		hasControl := !slices.Contains(t.control.refused, d.number)
+		if !newWay || !hasControl || !inherited && times <= max(1, t.control.times(d.service, d.number)) {
 			continue
 		}
 		present := slice.Filter(forerunners, t.control.selects)
@@ -263,7 +273,8 @@ func (t judgeTrial) doubled() (found []judgeHarm) {
 		for _, stream := range sorted.Keys(stored) {
 			for _, m := range stored[stream] {
 				known := slices.ContainsFunc(found, func(h judgeHarm) bool { return h.what == m.in(stream) })
-				if !known && stored.times(stream, m.number) > max(1, t.control.copies(stream, m.number)) {
+				hasControl := !slices.Contains(t.control.refused, m.number)
+				if !known && hasControl && stored.times(stream, m.number) > max(1, t.control.copies(stream, m.number)) {
 					harm := judgeHarm{kind: judgeDoubled, what: m.in(stream), names: []string{stream}}
 					harm.needsConsent = m.number < t.changed.fresh
 					if !harm.needsConsent {
