@@ -99,6 +99,13 @@ func (r Rename) Equals(other Rename) bool {
 	return r.From == other.From && r.To == other.To && slices.Equal(r.tokens, other.tokens)
 }
 
+// DropsWildcard reports whether the new subject leaves out what a wildcard of From has matched.
+func DropsWildcard(r Rename) bool {
+	return slices.ContainsFunc(sameTokens(r.From), func(wildcard [2]int) bool {
+		return !slices.ContainsFunc(r.tokens, func(kept [2]int) bool { return kept[0] == wildcard[0] })
+	})
+}
+
 // Reverse returns the Rename that leads from To back to From.
 func (r Rename) Reverse() Rename {
 	back := Rename{From: r.To, To: r.From, same: r.same}

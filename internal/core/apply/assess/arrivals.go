@@ -24,6 +24,7 @@ func (b *backlog) ofArrivals() []apply.Item {
 		b.mayBeDoubled(&found)
 	}
 	b.crowdedOut(&found)
+	b.merged(&found)
 	for _, k := range b.links {
 		b.ofGaps(&found, k)
 		b.leftBehind(&found, k)

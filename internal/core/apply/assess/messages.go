@@ -94,6 +94,7 @@ func (l *ledger) items() (items []apply.Item) {
 				b.interrupted(d)
 				b.gained(d)
 				b.retuned(d)
+				b.joined(d)
 			}
 		}
 		if shrinks := slices.ContainsFunc(own, apply.Item.NeedsForce); shrinks {

@@ -83,6 +83,27 @@ func (b *backlog) overtaken(d delivery) {
 	}
 }
 
+// joined is about a profile that begins to pull from the consumer of another one.
+func (b *backlog) joined(d delivery) {
+	if d.consumer == nil || len(d.is) < 2 || !b.change.Next.Policy {
+		return
+	}
+	profile := func(l Line) string { return l.Profile }
+	before := slice.Group(d.was, profile)
+	var staying, joining []string
+	for _, name := range sorted.Set(slice.Map(d.is, profile)) {
+		if before[name] != nil {
+			staying = append(staying, name)
+		} else {
+			joining = append(joining, name)
+		}
+	}
+	if staying != nil && joining != nil {
+		b.found.say(d, apply.Note, "is now shared: "+textfmt.Some(staying, mostNames)+" will not get the messages that go to "+
+			textfmt.Some(joining, mostNames))
+	}
+}
+
 // interrupted is about the messages that a worker may be processing, and that an heir gets too.
 func (b *backlog) interrupted(d delivery) {
 	if d.consumer == nil || d.consumer.Unacked == 0 {

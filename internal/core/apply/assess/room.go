@@ -5,7 +5,11 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
+	"github.com/cotalctl/cotalctl/internal/core/apply"
+	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/nats/renaming"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // crowdedOut is about the messages that a stream deletes to make room for the copies. No server tells exactly what a paused or waiting source
@@ -95,3 +99,37 @@ func (b *backlog) onSubjectsOf(r route) uint64 {
 
 // sourceHeader is about the size of the header that a server adds to a message from a source.
 const sourceHeader = 150
+
+// merged is about a new transform that gives several subjects one name. They then share the stream's limit for each subject.
+func (b *backlog) merged(found *findings) {
+	if b.Actual == nil || resources.Number(b.Next()["max_msgs_per_subject"]) <= 0 {
+		return
+	}
+	for _, r := range b.origins() {
+		isNews := r.origin.Alters(contract.KeyTransform) || !r.was() || b.Alters("max_msgs_per_subject")
+		if isNews && r.is() && r.origin.mergesSubjects() {
+			found.say(delivery{step: ofStore}, apply.Note, "the subject_transform of "+r.origin.Label+
+				" gives several subjects one name, so under max_msgs_per_subject a new message can delete an unread one of another subject")
+		}
+	}
+}
+
+func (b *backlog) mergesSubjects() bool {
+	t := routesOf(b.Next()).Transform
+	if t == nil {
+		return false
+	}
+	rename := renaming.Transform(t.Source, t.Destination)
+	arriving := b.Next().Patterns("subjects")
+	for _, k := range slice.Filter(b.links, func(k link) bool { return k.is && k.kind != republish }) {
+		arriving = append(arriving, k.from.mayHold()...)
+	}
+	return slices.ContainsFunc(arriving, func(p subject.Pattern) bool {
+		name, _ := rename.Apply(p)
+		if name == "" {
+			return false
+		}
+		meetsUnrenamed := resources.Uncovered(subject.Common(arriving, name), []subject.Pattern{rename.From}) != ""
+		return renaming.DropsWildcard(rename) || meetsUnrenamed
+	})
+}
