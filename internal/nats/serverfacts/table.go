@@ -8,7 +8,7 @@ var All = []*Fact{
 	AcceptsScopedResponder, DelaysBadSentinel, ReadsSecondResponse, KeepsCalloutLogins,
 	EnforcesOperatorExpiry, LimitsConnectSeparately, AppliesCalloutLimits, ShowsCalloutTags, NamesSystemAccount,
 	ChecksLeafRemotes, ReportsWriteErrors, ResetsConsumers, LimitsConsumersByDefault, SnapshotsMessages,
-	RefusesSourceHeader, RestartsSources, AcceptsLongAcks, CopiesScheduleSource,
+	RefusesSourceHeader, RestartsSources, RefusesCopiedRollups, AcceptsLongAcks, CopiesScheduleSource,
 }
 
 // The security holes.
@@ -138,6 +138,10 @@ var (
 	RestartsSources = &Fact{
 		Text:     "a source begins again when its origin is created anew",
 		Releases: []Range{{From: "2.15"}},
+	}
+	RefusesCopiedRollups = &Fact{
+		Text:     "a source copies no rollup into a stream that allows none",
+		Releases: []Range{{Before: "2.14"}},
 	}
 	AcceptsLongAcks = &Fact{
 		Text:     "an acknowledgement subject may have the long form",

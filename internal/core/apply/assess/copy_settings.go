@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // A copy keeps the publisher's headers, and the stream that stores it acts on them by its own settings. This file is about those settings,
@@ -37,10 +39,22 @@ func (b *backlog) ofHeaders(found *findings) {
 			say("stops copying from " + k.from.Label + " at the first message that is no increment")
 		}
 	}
+	for _, k := range slice.Filter(b.links, link.mayStopAtRollup) {
+		if isNew(k) || b.Alters(rollups) || k.from.Alters(rollups) {
+			say("before nats-server 2.14, it copies no message of " + k.from.Label + " with the header Nats-Rollup, and can stop at the first")
+		}
+	}
 	if resources.Number(b.Next()["duplicate_window"]) > 0 && slices.ContainsFunc(sources, isNew) && b.joinsPublishers(sources) {
 		say("drops a message whose Nats-Msg-Id it has had from another origin within its duplicate_window")
 	}
 	b.rolledUp(found)
+}
+
+// mayStopAtRollup reports whether a source or mirror can meet a rollup that its server does not copy into the stream.
+func (k link) mayStopAtRollup() bool {
+	release := cmp.Or(k.to.Release, k.from.Release)
+	isRefusing := release != "" && serverfacts.RefusesCopiedRollups.HoldsOn(release)
+	return isRefusing && k.kind != republish && k.is && !k.to.allows(rollups) && k.from.mayGetRollups()
 }
 
 // joinsPublishers reports whether the stream gets messages of publishers that have had no stream in common, and so no set of ids either.

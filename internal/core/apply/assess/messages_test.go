@@ -219,7 +219,11 @@ func TestCopies(t *testing.T) {
 		return func(c *assess.Change) { c.Stores[0].Release = release }
 	}
 	archivedQueue := policy(queue+"|"+queue+"}, A: {sources: S»", "w: {consume: S}")
+	archivedRollups := policy("allow_rollup_hdrs: true|allow_rollup_hdrs: true}, A: {sources: S»", "")
 	runCases(t, harms, []policyCase{
+		{"a copy takes rollups", archivedRollups, seen{observed(ten), created, on("2.14.0")}, nil},
+		{"an older server refuses them", archivedRollups, seen{observed(ten), created, on("2.12.15")},
+			lines{"note A: before nats-server 2.14, it copies no message of S with the header Nats-Rollup, and can stop at the first"}},
 		{"a worker holds its jobs", archivedQueue, seen{allWait, created, on("2.14.0")}, nil},
 		{"an older server takes them", archivedQueue, seen{allWait, created, on("2.12.15")}, lines{
 			"deletes S: A acknowledges what it copies, so the queue deletes up to 10 messages that no consumer holds",

@@ -109,6 +109,22 @@ func restartsSources(s *stock) bool {
 	return await("new second message") == 3
 }
 
+// A source that is refused a copy either skips it, or asks for a new consumer again and again.
+func refusesCopiedRollups(s *stock) bool {
+	ctx := s.t.Context()
+	js, _ := s.stream(jetstream.StreamConfig{AllowRollup: true})
+	natstest.Must(js.PublishMsg(ctx, &nats.Msg{Subject: "S", Header: nats.Header{nats.MsgRollup: {nats.MsgRollupAll}}}))(s.t)
+	natstest.Must(js.Publish(ctx, "S", []byte("after the rollup")))(s.t)
+	creates := natstest.Must(js.Conn().SubscribeSync("$JS.API.CONSUMER.CREATE.>"))(s.t)
+	copied := natstest.Must(js.CreateStream(ctx, jetstream.StreamConfig{Name: "COPY", Sources: []*jetstream.StreamSource{{Name: "S"}}}))(s.t)
+	natstest.Until(s.t, "the last copy, or a third try", func() bool {
+		tries, _, _ := creates.Pending()
+		last, err := copied.GetLastMsgForSubject(ctx, "S")
+		return tries > 2 || err == nil && len(last.Data) > 0
+	})
+	return natstest.Must(copied.Info(ctx))(s.t).State.Msgs < 2
+}
+
 func limitsConsumersByDefault(s *stock) bool {
 	_, stream := s.stream(jetstream.StreamConfig{Storage: jetstream.MemoryStorage})
 	create := func(n int) error {

@@ -44,6 +44,7 @@ var measurements = map[*serverfacts.Fact]func(*stock) bool{
 	serverfacts.SnapshotsMessages:        snapshotsMessages,
 	serverfacts.RefusesSourceHeader:      refusesSourceHeader,
 	serverfacts.RestartsSources:          restartsSources,
+	serverfacts.RefusesCopiedRollups:     refusesCopiedRollups,
 	serverfacts.AcceptsLongAcks:          acceptsLongAcks,
 	serverfacts.CopiesScheduleSource:     copiesScheduleSource,
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/rig"
 	"github.com/cotalctl/cotalctl/internal/dev/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 )
 
 // This file plays the steps of TestJudge on one target, and records what happens. It judges nothing.
@@ -197,7 +198,8 @@ func (p flowPolicy) written() []string {
 
 func (p flowPolicy) rollsUp(subject string) bool {
 	return slices.ContainsFunc(p.Streams, func(s changeStore) bool {
-		return s.Settings[judgeRollups] != "" && slices.Contains(s.Subjects, subject)
+		stopsCopies := *judgeRelease != "" && serverfacts.RefusesCopiedRollups.HoldsOn(*judgeRelease) // those would never settle
+		return !stopsCopies && s.Settings[judgeRollups] != "" && slices.Contains(s.Subjects, subject)
 	})
 }
 
