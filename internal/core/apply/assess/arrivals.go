@@ -80,8 +80,14 @@ func (b *backlog) ofGaps(found *findings, k link) {
 		say("can miss messages of " + k.from.Label + " at the next restart, because it has no durable consumer there yet; pause the publishers then")
 	}
 	isNews := !k.was || b.leadsToMover || b.Alters(messageSize) || k.from.Alters(messageSize)
-	if k.is && k.kind == source && isNews && k.lowers(messageSize) {
-		say("stops copying from " + k.from.Label + " at the first message that is above its " + messageSize)
+	text := "stops copying from " + k.from.Label + " at the first message that is above its " + messageSize
+	limit := resources.Number(b.Next()[messageSize])
+	switch {
+	case !k.is || k.kind != source || !isNews:
+	case k.lowers(messageSize):
+		say(text)
+	case limit > 0 && resources.Number(k.from.Next()[messageSize])+sourceHeader > limit:
+		say(text + " with the header that a source adds")
 	}
 }
 
@@ -188,11 +194,15 @@ func (r route) carries() bool {
 	return r.hasCopied() || r.is() || arrives
 }
 
-// isNew reports whether the change opens one of the routes, or may lead further subjects into them.
+// isNew reports whether the change opens one of the routes, may lead further subjects into them, or drops fewer duplicates.
 func (f fork) isNew() bool {
 	opens := func(k link) bool { return k.is && !k.was }
 	isOpened := slices.ContainsFunc(f.one.links, opens) || slices.ContainsFunc(f.other.links, opens)
-	return isOpened || f.one.origin.Alters("subjects") || f.changesTransform()
+	filtersLess := func(k link) bool {
+		return k.to.Alters("duplicate_window") && resources.Number(k.to.Next()["duplicate_window"]) < resources.Number(k.to.Actual["duplicate_window"])
+	}
+	mayRepeat := slices.ContainsFunc(slices.Concat(f.one.links, f.other.links), filtersLess)
+	return isOpened || mayRepeat || f.one.origin.Alters("subjects") || f.changesTransform()
 }
 
 // changesTransform reports whether a stream on one of the routes gives new messages other subjects.

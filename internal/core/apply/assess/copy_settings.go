@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // A copy keeps the publisher's headers, and the stream that stores it acts on them by its own settings. This file is about those settings,
@@ -22,6 +23,7 @@ import (
 const (
 	rollups  = "allow_rollup_hdrs"
 	counters = "allow_msg_counter"
+	ttls     = "allow_msg_ttl"
 )
 
 func (b *backlog) allows(setting string) bool { return b.Next()[setting] == true }
@@ -48,6 +50,7 @@ func (b *backlog) ofHeaders(found *findings) {
 		say("drops a message whose Nats-Msg-Id it has had from another origin within its duplicate_window")
 	}
 	b.rolledUp(found)
+	b.expired(found)
 }
 
 // mayStopAtRollup reports whether a source or mirror can meet a rollup that its server does not copy into the stream.
@@ -95,6 +98,27 @@ func (b *backlog) rolledUp(found *findings) {
 		}
 		cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
 		found.count(cause, apply.Deletes, Amount{N: lost, Bound: true}, "message", "if "+l.origin.Label+" holds a rollup, that deletes %s")
+	}
+}
+
+// expired is about the copies that have the header Nats-TTL. A stream that begins to allow it also applies it to those that it holds.
+func (b *backlog) expired(found *findings) {
+	if !b.allows(ttls) {
+		return
+	}
+	var subjects []subject.Pattern
+	for _, r := range slice.Filter(b.origins(), func(r route) bool { return len(r.links) > 0 && r.origin.allows(ttls) }) {
+		isNews := !r.was() || b.leadsToMover || b.Alters(ttls) || r.origin.Alters(ttls)
+		if r.is() && isNews {
+			found.say(delivery{step: ofStore}, apply.Note, "a message of "+r.origin.Label+" with the header Nats-TTL expires here too")
+		}
+		if r.hasCopied() && r.origin.Actual[ttls] == true && b.Alters(ttls) {
+			subjects = append(subjects, r.forward(r.origin.entering())...)
+		}
+	}
+	if subjects != nil {
+		lost := Amount{N: b.stored(subjects, nil).N, Bound: true}
+		found.count(delivery{beside: ttls, step: ofStore}, apply.Deletes, lost, "message", "if its copies have the header Nats-TTL, that deletes %s")
 	}
 }
 
