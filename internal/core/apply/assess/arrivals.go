@@ -197,18 +197,17 @@ func (r route) carries() bool {
 // isNew reports whether the change opens one of the routes, may lead further subjects into them, or drops fewer duplicates.
 func (f fork) isNew() bool {
 	opens := func(k link) bool { return k.is && !k.was }
-	isOpened := slices.ContainsFunc(f.one.links, opens) || slices.ContainsFunc(f.other.links, opens)
-	filtersLess := func(k link) bool {
-		return k.to.Alters("duplicate_window") && resources.Number(k.to.Next()["duplicate_window"]) < resources.Number(k.to.Actual["duplicate_window"])
+	shortensWindow := func(k link) bool {
+		const window = "duplicate_window"
+		return k.to.Alters(window) && resources.Number(k.to.Next()[window]) < resources.Number(k.to.Actual[window])
 	}
-	mayRepeat := slices.ContainsFunc(slices.Concat(f.one.links, f.other.links), filtersLess)
-	return isOpened || mayRepeat || f.one.origin.Alters("subjects") || f.changesTransform()
+	return f.anyLink(opens) || f.anyLink(shortensWindow) || f.one.origin.Alters("subjects") || f.changesTransform()
 }
 
 // changesTransform reports whether a stream on one of the routes gives new messages other subjects.
 func (f fork) changesTransform() bool {
 	changes := func(k link) bool { return k.to.Alters(contract.KeyTransform) }
-	return f.one.origin.Alters(contract.KeyTransform) || slices.ContainsFunc(slices.Concat(f.one.links, f.other.links), changes)
+	return f.one.origin.Alters(contract.KeyTransform) || f.anyLink(changes)
 }
 
 // doubled is about the messages that get to the stream by two routes.

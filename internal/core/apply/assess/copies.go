@@ -326,6 +326,10 @@ func (f fork) shared(atOne, atOther []subject.Pattern) []subject.Pattern {
 	return subject.Common(f.one.backward(atOne), f.other.backward(atOther)...)
 }
 
+func (f fork) anyLink(holds func(link) bool) bool {
+	return slices.ContainsFunc(f.one.links, holds) || slices.ContainsFunc(f.other.links, holds)
+}
+
 func (f fork) keepsSequences() bool { return f.one.keepsSequences() && f.other.keepsSequences() }
 
 // hasAllOf returns a fork by which the stream is sure to have each message of another one after a sequence, under the same subject.

@@ -124,8 +124,11 @@ func (b *backlog) expired(found *findings) {
 
 // mayLoseToHeaders reports whether the stream may drop or delete what a source brings, for the headers of another origin's messages.
 func (b *backlog) mayLoseToHeaders(k link) bool {
+	if k.kind != source {
+		return false
+	}
 	isComplete := k.was && k.hasOwnSubjects() && k.lacksNoCopy()
-	if k.kind != source || isComplete {
+	if isComplete {
 		return false
 	}
 	return slices.ContainsFunc(b.origins(), func(r route) bool {

@@ -10,7 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
-// Nobody knows which messages change their partition. That does no harm if each service that reads single partitions reads them all.
+// A changed partition function sends messages to other partitions, and a plan cannot tell which. None is left unread if each partition
+// has as many consumers as the others.
 
 // unreadPartition returns a partition of one stream's routes that may lack a reader on another stream, or "".
 func (x *comparison) unreadPartition(router, reader travel.Place) subject.Pattern {

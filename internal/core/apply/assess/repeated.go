@@ -89,10 +89,9 @@ func (b *backlog) joined(d delivery) {
 		return
 	}
 	profile := func(l Line) string { return l.Profile }
-	before := slice.Group(d.was, profile)
 	var staying, joining []string
 	for _, name := range sorted.Set(slice.Map(d.is, profile)) {
-		if before[name] != nil {
+		if d.isReadBy(name) {
 			staying = append(staying, name)
 		} else {
 			joining = append(joining, name)

@@ -97,7 +97,7 @@ func (b *backlog) onSubjectsOf(r route) uint64 {
 	return b.stored(r.forwardEach(slices.Concat(explained, unexplained)), nil).N
 }
 
-// sourceHeader is about the size of the header that a server adds to a message from a source.
+// sourceHeader is a generous estimate, in bytes, of the header that a server adds to a message from a source.
 const sourceHeader = 150
 
 // merged is about a new transform that gives several subjects one name. They then share the stream's limit for each subject.

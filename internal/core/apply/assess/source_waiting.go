@@ -125,10 +125,10 @@ func (b *backlog) leftBehind(found *findings, k link) {
 	if !wouldCopy || b.Deleted || k.from.Deleted || slices.ContainsFunc(b.links, goesOn) {
 		return
 	}
-	isLost := k.was && k.from.retention() == interest
+	originDeletes := k.was && k.from.retention() == interest
 	text := "has yet to copy %s from " + k.from.Label + ", and never will"
-	if isLost {
+	if originDeletes {
 		text += "; " + k.from.Label + " deletes those for which no other consumer waits"
 	}
-	found.count(delivery{beside: k.from.Label, step: ofStore}, harmIf(isLost), k.uncopied(), "message", text)
+	found.count(delivery{beside: k.from.Label, step: ofStore}, harmIf(originDeletes), k.uncopied(), "message", text)
 }

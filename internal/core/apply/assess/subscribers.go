@@ -110,7 +110,7 @@ func (l *ledger) republishedAgain() (items []apply.Item) {
 // wasComplete reports whether both routes have carried all that they carry after the run.
 func (m overlap) wasComplete() bool {
 	grows := func(k link) bool { return k.kind == republish && k.from.wantsMore() }
-	hasGrown := m.first.wantsMore() || m.second.wantsMore() || slices.ContainsFunc(slices.Concat(m.one.links, m.other.links), grows)
+	hasGrown := m.first.wantsMore() || m.second.wantsMore() || m.anyLink(grows)
 	return m.one.was() && m.other.was() && !hasGrown && !m.changesTransform()
 }
 
