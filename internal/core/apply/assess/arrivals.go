@@ -81,12 +81,11 @@ func (b *backlog) ofGaps(found *findings, k link) {
 	}
 	isNews := !k.was || b.leadsToMover || b.Alters(messageSize) || k.from.Alters(messageSize)
 	text := "stops copying from " + k.from.Label + " at the first message that is above its " + messageSize
-	limit := resources.Number(b.Next()[messageSize])
 	switch {
 	case !k.is || k.kind != source || !isNews:
 	case k.lowers(messageSize):
 		say(text)
-	case limit > 0 && resources.Number(k.from.Next()[messageSize])+sourceHeader > limit:
+	case k.lacksRoomForHeader():
 		say(text + " with the header that a source adds")
 	}
 }
@@ -117,6 +116,12 @@ const messageSize = "max_msg_size"
 // lowers reports whether a limit such as max_age is lower in the receiving stream than in the one that it copies.
 func (k link) lowers(limit string) bool {
 	return lowers(resources.Change{Old: k.from.Next()[limit], New: k.to.Next()[limit]})
+}
+
+// lacksRoomForHeader reports whether a message that the origin accepts can exceed max_msg_size once a source has added its header.
+func (k link) lacksRoomForHeader() bool {
+	limit := resources.Number(k.to.Next()[messageSize])
+	return k.kind == source && limit > 0 && resources.Number(k.from.Next()[messageSize])+sourceHeader > limit
 }
 
 // wanted returns what the consumers of the stream select before the run, and after it. One that a client has yet to create does not count.

@@ -367,6 +367,6 @@ func (b *backlog) hasRoomFor(k link) bool {
 		return k.lowers(limit) || isShared
 	}
 	overflows := k.begins() && slices.ContainsFunc([]string{"max_msgs", "max_msgs_per_subject", "max_bytes", "max_age"}, tooLow)
-	mayStop := k.lowers(messageSize) || k.mayStopAtRollup()
+	mayStop := k.lowers(messageSize) || k.lacksRoomForHeader() || k.mayStopAtRollup()
 	return !overflows && !mayStop && !b.mayLoseToHeaders(k)
 }
