@@ -53,11 +53,14 @@ func (b *backlog) ofHeaders(found *findings) {
 	b.expired(found)
 }
 
-// mayStopAtRollup reports whether a source or mirror can meet a rollup that its server does not copy into the stream.
-func (k link) mayStopAtRollup() bool {
+// mayStopAtRollup reports whether a source or mirror can meet a rollup that its server does not copy into the stream after the run.
+func (k link) mayStopAtRollup() bool { return k.is && k.mayRefuseRollup(k.to.Next()) }
+
+// mayRefuseRollup reports whether a source or mirror can bring a rollup that a stream with these settings does not store.
+func (k link) mayRefuseRollup(stream resources.Config) bool {
 	release := cmp.Or(k.to.Release, k.from.Release)
 	isRefusing := release != "" && serverfacts.RefusesCopiedRollups.HoldsOn(release)
-	return isRefusing && k.kind != republish && k.is && !k.to.allows(rollups) && k.from.mayGetRollups()
+	return isRefusing && k.kind != republish && stream[rollups] != true && k.from.mayGetRollups()
 }
 
 // joinsPublishers reports whether the stream gets messages of publishers that have had no stream in common, and so no set of ids either.

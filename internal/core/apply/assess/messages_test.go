@@ -220,7 +220,22 @@ func TestCopies(t *testing.T) {
 	}
 	archivedQueue := policy(queue+"|"+queue+"}, A: {sources: S»", "w: {consume: S}")
 	archivedRollups := policy("allow_rollup_hdrs: true|allow_rollup_hdrs: true}, A: {sources: S»", "")
+	const allowsRollups = "streams: {S: {subjects: s.>, allow_rollup_hdrs: true}, A: {sources: S, allow_rollup_hdrs: «false|true»}}\n" +
+		"profiles: {feed: {publish: s.>}}\n"
+	// The first store is the copy A, and its origin S has some messages more.
+	behind := func(more uint64) func(*assess.Change) {
+		return func(c *assess.Change) {
+			stored := counts{"s.a": c.Stores[0].Messages + more}
+			fill(c.Stores[1].Store, stored)
+			c.Answers[assess.Question{Place: c.Stores[1].Place, About: assess.Counts}] = assess.Answer{Counts: stored}
+		}
+	}
+	const rollsUp = "note A: a message of S with the header Nats-Rollup deletes messages here too"
 	runCases(t, harms, []policyCase{
+		{"a rollup that waits is let in", allowsRollups, seen{observed(ten), behind(2), on("2.12.15")},
+			lines{rollsUp, "deletes A: if S holds a rollup, that deletes up to 10 messages"}},
+		{"the copy has caught up", allowsRollups, seen{observed(ten), behind(0), on("2.12.15")}, lines{rollsUp}},
+		{"no rollup waits on a newer server", allowsRollups, seen{observed(ten), behind(2), on("2.14.0")}, lines{rollsUp}},
 		{"a copy takes rollups", archivedRollups, seen{observed(ten), created, on("2.14.0")}, nil},
 		{"an older server refuses them", archivedRollups, seen{observed(ten), created, on("2.12.15")},
 			lines{"note A: before nats-server 2.14, it copies no message of S with the header Nats-Rollup, and can stop at the first"}},

@@ -17,7 +17,9 @@ func (k link) isReleased() bool {
 		return false
 	}
 	admitsLarger := lowers(resources.Change{Old: k.to.Next()[messageSize], New: k.to.Actual[messageSize]})
-	return slices.ContainsFunc(k.limitsWithoutRoom(), k.to.Alters) || admitsLarger && k.mayWaitAtLarge()
+	getsRoom := slices.ContainsFunc(k.limitsWithoutRoom(), k.to.Alters)
+	admitsRollup := k.to.allows(rollups) && k.mayRefuseRollup(k.to.Actual)
+	return getsRoom || admitsRollup || admitsLarger && k.mayWaitAtLarge()
 }
 
 // limit returns a limit of the receiving stream before the run, or 0.
@@ -77,7 +79,7 @@ func (k link) uncopied() Amount {
 		return Amount{N: k.from.Messages, Bound: true}
 	}
 	lag := k.to.Lags[k.from.Stream]
-	mayWait := k.limitsWithoutRoom() != nil || k.mayWaitAtLarge()
+	mayWait := k.limitsWithoutRoom() != nil || k.mayRefuseRollup(k.to.Actual) || k.mayWaitAtLarge()
 	if mayWait {
 		lag = k.lag()
 	}
