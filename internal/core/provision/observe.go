@@ -178,10 +178,13 @@ func MessageIDs(ctx context.Context, s *Session, account, stream string, lastSeq
 		if err != nil {
 			return
 		}
-		from := max(first.Seq, lastSeq-min(lastSeq, newest-1))
+		last, err := find.before(lastSeq + 1)
+		if err != nil {
+			return
+		}
+		from := max(first.Seq, last.Seq-min(last.Seq, newest-1))
 		var ids []string
-		var seen int
-		for seq := from; seq <= lastSeq; seen++ {
+		for seq := from; seq <= last.Seq; {
 			m, err := find(map[string]any{"seq": seq, "next_by_subj": ">"})
 			if jsapi.CodeOf(err) == jsapi.CodeNoMessage {
 				break
@@ -194,7 +197,7 @@ func MessageIDs(ctx context.Context, s *Session, account, stream string, lastSeq
 				ids = append(ids, id)
 			}
 		}
-		none = ids == nil && seen > 0
+		none = ids == nil
 		if from == first.Seq {
 			all = ids
 		}

@@ -85,7 +85,7 @@ func (b *backlog) ofGaps(found *findings, k link) {
 	case !k.is || k.kind != source || !isNews:
 	case k.lowers(messageSize):
 		say(text)
-	case k.lacksRoomForHeader():
+	case k.lacksRoomForHeader(k.from.largestAccepted()):
 		say(text + " with the header that a source adds")
 	}
 }
@@ -118,10 +118,32 @@ func (k link) lowers(limit string) bool {
 	return lowers(resources.Change{Old: k.from.Next()[limit], New: k.to.Next()[limit]})
 }
 
-// lacksRoomForHeader reports whether a message that the origin accepts can exceed max_msg_size once a source has added its header.
-func (k link) lacksRoomForHeader() bool {
-	limit := resources.Number(k.to.Next()[messageSize])
-	return k.kind == source && limit > 0 && resources.Number(k.from.Next()[messageSize])+sourceHeader > limit
+// lacksRoomForHeader reports whether a message of some size can exceed max_msg_size once a source has added its header.
+func (k link) lacksRoomForHeader(size uint64) bool {
+	limit := k.to.largestAccepted()
+	return k.kind == source && limit > 0 && size+k.headerWithoutSubject()+k.from.longestSubject() > limit
+}
+
+// headerWithoutSubject returns the most bytes that a source adds to a message, apart from a copy of its subject.
+func (k link) headerWithoutSubject() uint64 { return 80 + uint64(len(k.from.Stream)) }
+
+// longestSubject returns the length of the longest stored subject, or an ample one if they are not known.
+func (b *backlog) longestSubject() (length uint64) {
+	if b.Messages == 0 {
+		return 0
+	}
+	if b.subjects() == nil {
+		return 256
+	}
+	for _, h := range b.subjects().Overlapping(everything...) {
+		length = max(length, uint64(len(h.subject)))
+	}
+	return length
+}
+
+// largestAccepted returns the stream's max_msg_size after the run, or 0.
+func (b *backlog) largestAccepted() uint64 {
+	return uint64(max(0, resources.Number(b.Next()[messageSize])))
 }
 
 // wanted returns what the consumers of the stream select before the run, and after it. One that a client has yet to create does not count.

@@ -367,6 +367,12 @@ func (b *backlog) hasRoomFor(k link) bool {
 		return k.lowers(limit) || isShared
 	}
 	overflows := k.begins() && slices.ContainsFunc([]string{"max_msgs", "max_msgs_per_subject", "max_bytes", "max_age"}, tooLow)
-	mayStop := k.lowers(messageSize) || k.lacksRoomForHeader() || k.mayStopAtRollup()
-	return !overflows && !mayStop && !b.mayLoseToHeaders(k)
+	if overflows || k.lowers(messageSize) {
+		return false
+	}
+	mayStop := k.lacksRoomForHeader(min(k.from.largestAccepted(), k.from.Bytes)) || k.mayStopAtRollup()
+	if !mayStop && !b.mayLoseToHeaders(k) {
+		return true
+	}
+	return k.was && k.hasOwnSubjects() && k.lacksNoCopy()
 }

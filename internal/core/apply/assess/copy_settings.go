@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
 	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
+	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
 	"github.com/cotalctl/cotalctl/internal/nats/jsmodel"
 	"github.com/cotalctl/cotalctl/internal/nats/serverfacts"
 	"github.com/cotalctl/cotalctl/internal/nats/subject"
@@ -34,10 +35,11 @@ func (b *backlog) ofHeaders(found *findings) {
 	sources := slice.Filter(b.links, func(k link) bool { return k.kind == source && k.is })
 	isNew := func(k link) bool { return !k.was && !k.returns || b.leadsToMover }
 	for _, k := range sources {
-		if b.allows(rollups) && k.from.mayGetRollups() && (isNew(k) || b.Alters(rollups) || k.from.Alters(rollups)) {
+		isNews := !k.was || b.leadsToMover
+		if b.allows(rollups) && k.from.mayGetRollups() && (isNews || b.Alters(rollups) || k.from.Alters(rollups)) {
 			say("a message of " + k.from.Label + " with the header Nats-Rollup deletes messages here too")
 		}
-		if b.allows(counters) && !k.from.allows(counters) && (!k.was || b.leadsToMover) {
+		if b.allows(counters) && !k.from.allows(counters) && isNews {
 			say("stops copying from " + k.from.Label + " at the first message that is no increment")
 		}
 	}
@@ -115,62 +117,73 @@ func (b *backlog) expired(found *findings) {
 		if r.is() && isNews {
 			found.say(delivery{step: ofStore}, apply.Note, "a message of "+r.origin.Label+" with the header Nats-TTL expires here too")
 		}
-		if r.hasCopied() && r.origin.Actual[ttls] == true && b.Alters(ttls) {
+		wasRefused := r.links[len(r.links)-1].kind == republish // a stream takes that header from a source or mirror in any case
+		if r.hasCopied() && r.origin.Actual[ttls] == true && !wasRefused {
 			subjects = append(subjects, r.forward(r.origin.entering())...)
 		}
 	}
-	if subjects != nil {
-		lost := Amount{N: b.stored(subjects, nil).N, Bound: true}
-		found.count(delivery{beside: ttls, step: ofStore}, apply.Deletes, lost, "message", "if its copies have the header Nats-TTL, that deletes %s")
+	hasCopied := func(stream resources.Config) bool { return len(jsplan.OriginSettings(stream)) > 0 }
+	if !b.Alters(ttls) || !slices.ContainsFunc(b.pastSettings(), hasCopied) {
+		return
 	}
+	ofUnseenOrigins := b.stored(everything, b.explained())
+	if slices.ContainsFunc(b.pastSettings(), copiesExternal) {
+		ofUnseenOrigins = b.stored(everything, b.pastSubjects())
+	}
+	lost := Amount{N: min(b.Messages, b.stored(subjects, nil).N+ofUnseenOrigins.N), Bound: true}
+	found.count(delivery{beside: ttls, step: ofStore}, apply.Deletes, lost, "message", "if its copies have the header Nats-TTL, that deletes %s")
 }
 
-// mayLoseToHeaders reports whether the stream may drop or delete what a source brings, for the headers of another origin's messages.
+// mayLoseToHeaders reports whether the stream may drop or delete what a source brings, for the headers of other messages.
 func (b *backlog) mayLoseToHeaders(k link) bool {
 	if k.kind != source {
 		return false
 	}
-	isComplete := k.was && k.hasOwnSubjects() && k.lacksNoCopy()
-	if isComplete {
-		return false
+	bringsRollup := func(r route) bool {
+		return r.feed() != k.from && r.is() && r.brought(everything).N > 0 && r.origin.mayHoldFullRollup()
 	}
-	return slices.ContainsFunc(b.origins(), func(r route) bool {
-		if len(r.links) == 0 || !r.is() {
-			return false
-		}
-		if r.links[len(r.links)-1].equals(k) {
-			return b.clashing()[r.origin]
-		}
-		return b.allows(rollups) && r.brought(everything).N > 0 && r.origin.mayHoldFullRollup()
-	})
+	return b.clashing()[k.from] || b.allows(rollups) && slices.ContainsFunc(b.origins(), bringsRollup)
 }
 
-// findClashes returns the origins that may hold a Nats-Msg-Id which the stream also gets from another origin, or from its own publishers.
-func (b *backlog) findClashes() map[*backlog]bool {
-	var origins []*backlog
-	for _, r := range b.origins() {
-		hasPublished := r.origin.stored(r.origin.entering(), nil).N > 0
-		if r.is() && hasPublished {
-			origins = slice.AppendNew(origins, r.origin)
-		}
+// feed returns the last stream before the end of the route. For the route without links, that is the stream itself.
+func (r route) feed() *backlog {
+	if len(r.links) == 0 {
+		return r.origin
 	}
-	if len(origins) < 2 || resources.Number(b.Next()["duplicate_window"]) == 0 {
+	return r.links[len(r.links)-1].from
+}
+
+// findClashes returns the feeds that may bring a Nats-Msg-Id which the stream also gets from another feed, or from its own publishers.
+func (b *backlog) findClashes() map[*backlog]bool {
+	mayBringIDs := func(r route) bool {
+		if len(r.links) == 0 {
+			return b.stored(b.entering(), nil).N > 0
+		}
+		return r.is() && r.origin.Messages > 0
+	}
+	routes := slice.Filter(b.origins(), mayBringIDs)
+	if len(slice.Group(routes, route.feed)) < 2 || resources.Number(b.Next()["duplicate_window"]) == 0 {
 		return nil
 	}
-	idsOf := func(o *backlog) Answer { return o.ask(Question{Place: o.Place, About: MessageIDs, Through: o.Last}) }
-	origins = slice.Filter(origins, func(o *backlog) bool { return !idsOf(o).None })
-	holders := map[string]int{}
+	idsOf := map[*backlog][]string{} // by feed; it lacks a feed without ids
 	hasUnseen := false
-	for _, o := range origins {
-		hasUnseen = hasUnseen || idsOf(o).IDs == nil
-		for _, id := range sorted.Set(idsOf(o).IDs) {
-			holders[id]++
+	for _, r := range routes {
+		found := b.ask(Question{Place: r.origin.Place, About: MessageIDs, Through: r.origin.Last})
+		if !found.None {
+			idsOf[r.feed()] = sorted.Set(idsOf[r.feed()], found.IDs)
+			hasUnseen = hasUnseen || found.IDs == nil
+		}
+	}
+	bringers := map[string]int{}
+	for _, ids := range idsOf {
+		for _, id := range ids {
+			bringers[id]++
 		}
 	}
 	clashing := map[*backlog]bool{}
-	for _, o := range origins {
-		isShared := slices.ContainsFunc(idsOf(o).IDs, func(id string) bool { return holders[id] > 1 })
-		clashing[o] = isShared || hasUnseen && len(origins) > 1
+	for feed, ids := range idsOf {
+		isShared := slices.ContainsFunc(ids, func(id string) bool { return bringers[id] > 1 })
+		clashing[feed] = isShared || hasUnseen && len(idsOf) > 1
 	}
 	return clashing
 }

@@ -106,7 +106,8 @@ func (b *backlog) merged(found *findings) {
 		return
 	}
 	for _, r := range b.origins() {
-		isNews := r.origin.Alters(contract.KeyTransform) || !r.was() || b.Alters("max_msgs_per_subject")
+		joinsOthers := slices.ContainsFunc([]string{contract.KeyTransform, "subjects", "sources"}, r.origin.Alters)
+		isNews := joinsOthers || !r.was() || b.Alters("max_msgs_per_subject")
 		if isNews && r.is() && r.origin.mergesSubjects() {
 			found.say(delivery{step: ofStore}, apply.Note, "the subject_transform of "+r.origin.Label+
 				" gives several subjects one name, so under max_msgs_per_subject a new message can delete an unread one of another subject")

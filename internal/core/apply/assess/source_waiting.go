@@ -58,9 +58,8 @@ const RetryInterval = 4 * time.Second
 
 // mayWaitAtLarge reports whether the next copy may be above max_msg_size. Without a lag, that is one of the last two that the link takes.
 func (k link) mayWaitAtLarge() bool {
-	const header = 80 // of a copy, without the origin's name and the subject
 	fits := func(size uint64) bool {
-		return size > 0 && size+header+uint64(len(k.from.Stream)) <= k.limit(messageSize)
+		return size > 0 && size+k.headerWithoutSubject() <= k.limit(messageSize)
 	}
 	if k.limit(messageSize) == 0 || k.from.Messages == 0 || fits(k.from.Bytes) {
 		return false
