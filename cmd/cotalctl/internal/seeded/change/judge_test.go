@@ -218,19 +218,21 @@ func (c *judgeCourt) judge(s *judgeStage, name string, step judgeStep, trial jud
 		for _, claim := range i.claims(harms) {
 			s.counts["harms that a plan names"]++
 			most := claim.copies
+			named := claim.figure
 			if claim.kind == judgeDeleted { // it is no harm to lose an unwanted message, or one of two copies
 				gone := len(trial.control.kept[i.Name]) - len(trial.changed.kept[i.Name])
 				most = max(most, gone)
+				named = plan.deletedFrom(i)
 			}
 			if claim.kind == judgeStranded { // nor to lose one that the service has had by another route
 				waited := func(d judgeDelivery) bool { return d.consumer == i.Name && d.number < trial.control.fresh }
 				most = max(most, judgeCount(trial.control.got, waited)-judgeCount(trial.changed.got, waited))
 			}
-			isOff := claim.exact && (claim.figure < claim.real || claim.figure > most)
+			isOff := claim.exact && (named < claim.real || claim.figure > most)
 			switch {
 			case claim.real == 0:
 				alarms += fmt.Sprintf("\n%s: false alarm, %s: %s: %s [%s]", name, step.kind, i.Name, i.says(), i.Effect)
-			case isOff, claim.figure > 0 && claim.surely > claim.figure && !strings.Contains(i.says(), "about"):
+			case isOff, claim.figure > 0 && claim.surely > named && !strings.Contains(i.says(), "about"):
 				s.fail("a figure is wrong: "+claim.kind.name, "%s: %s: want %d", i.Name, i.says(), claim.real)
 			}
 		}

@@ -148,7 +148,10 @@ func (t judgeTrial) deleted() (found []judgeHarm) {
 				harm.kind = judgeNotRefilled
 				harm.needsConsent = false
 			}
-			if _, isDeclared := t.changed.policy.stream(stream); isDeclared || !t.hasVanished(stream) {
+			was, _ := t.control.policy.stream(stream)
+			is, isDeclared := t.changed.policy.stream(stream)
+			losesOrigin := isDeclared && len(flowWithout(was.origins(), is.origins()...)) > 0
+			if losesOrigin || !t.hasVanished(stream) {
 				found = append(found, harm)
 			}
 		}
@@ -497,6 +500,20 @@ func (i changeItem) claims(harms []judgeHarm) (all []judgeClaim) {
 		all = append(all, c)
 	}
 	return all
+}
+
+// deletedFrom adds up the figures of all items that delete messages of an item's stream. Each consumer of it can lose others.
+func (plan changeResult) deletedFrom(item changeItem) (sum int) {
+	stream, _, _ := strings.Cut(item.Name, "/")
+	for _, i := range plan.Items {
+		other, _, _ := strings.Cut(i.Name, "/")
+		for _, claim := range i.claims(nil) {
+			if other == stream && claim.kind == judgeDeleted {
+				sum += claim.figure
+			}
+		}
+	}
+	return sum
 }
 
 // message leaves out where the harm has happened.
