@@ -142,12 +142,13 @@ func (b *backlog) heirsOf(d delivery, had portion, count func(gain, portion) Amo
 }
 
 // startsAsDocumented reports whether a line is new, and begins with what its stream holds. The manual says that it does, so that needs no
-// consent. It does if the line only has another name for the consumer, or if its after names no consumer.
+// consent. It does if the line only has another name for the consumer, or if its after fails to pass over a message.
 func (b *backlog) startsAsDocumented(g gain, d delivery) bool {
 	renames := g.on == b && (len(d.is) == 0 && b.isMeant(g, d, nil) || g.Profile == "")
 	isNew := g.how == begins || g.how == resumes && !g.consumer.Left
-	forerunner, _ := g.on.forerunner(g.Line)
-	missesStart := g.how == begins && g.After != "" && forerunner == nil
+	forerunner, shared := g.on.forerunner(g.Line)
+	passesAllShared := forerunner != nil && shared <= forerunner.Processed() // of a former mirror
+	missesStart := g.how == begins && g.After != "" && !passesAllShared
 	return isNew && !renames && !missesStart && g.on.arrivals(g.Reach()).N == 0
 }
 
