@@ -90,20 +90,19 @@ func (b *backlog) ofGaps(found *findings, k link) {
 	}
 }
 
-// dropped is about a new route by republishing, which sends each message once and with the publisher's headers.
+// dropped is about a route by republishing, which sends each message once and with the publisher's headers.
 func (b *backlog) dropped(found *findings) {
 	for _, r := range b.origins() {
 		if len(r.links) == 0 || r.links[0].kind != republish || !r.is() {
 			continue
 		}
-		isNews := !r.was() || len(r.links) == 1 && b.leadsToMover
+		refused, hasGrown := r.links[0].refusedHeaders()
+		isNews := !r.was() || len(r.links) == 1 && (hasGrown || b.leadsToMover)
 		if !isNews {
 			continue
 		}
-		text := "drops each message that " + r.origin.Label + " republishes and that it cannot store at once, or that has a header such as Nats-Expected-Stream"
-		if r.origin.allows("allow_msg_ttl") && !r.links[0].to.allows("allow_msg_ttl") {
-			text += " or Nats-TTL"
-		}
+		text := "drops each message that " + r.origin.Label + " republishes and that it cannot store at once, or that has a header such as " +
+			strings.Join(refused, " or ")
 		if len(r.links) > 1 {
 			text = "gets copies from " + r.links[0].to.Label + ", which " + text
 		}

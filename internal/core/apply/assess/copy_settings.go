@@ -27,6 +27,25 @@ const (
 	ttls     = "allow_msg_ttl"
 )
 
+// headerOf has the header that each setting allows. Without the setting, a stream refuses a published message with that header.
+var headerOf = map[string]string{rollups: "Nats-Rollup", counters: "Nats-Incr", ttls: "Nats-TTL", "allow_msg_schedules": "Nats-Schedule"}
+
+// refusedHeaders returns the headers that a republished message can have, and that the receiving stream refuses. hasGrown means that one
+// of them was not refused before the run, or could not occur.
+func (k link) refusedHeaders() (headers []string, hasGrown bool) {
+	headers = []string{"Nats-Expected-Stream"}
+	for _, setting := range sorted.Keys(headerOf) {
+		occurs := slices.ContainsFunc(k.from.origins(), func(r route) bool { return r.is() && r.origin.allows(setting) })
+		if !occurs || k.to.allows(setting) {
+			continue
+		}
+		headers = append(headers, headerOf[setting])
+		occurred := slices.ContainsFunc(k.from.origins(), func(r route) bool { return r.was() && r.origin.Actual[setting] == true })
+		hasGrown = hasGrown || !occurred || k.to.Actual[setting] == true
+	}
+	return headers, hasGrown
+}
+
 func (b *backlog) allows(setting string) bool { return b.Next()[setting] == true }
 
 // ofHeaders is about the sources that the stream gets, and those whose headers it begins to act on.
