@@ -16,6 +16,7 @@ import (
 // has missed, so the figure counts all of its origin, and consent is needed only for what it seems to have missed.
 func (b *backlog) crowdedOut(found *findings) {
 	loads := b.loads()
+	b.filled(found, loads)
 	most := b.displaced(loads)
 	if most == 0 {
 		return
@@ -23,6 +24,36 @@ func (b *backlog) crowdedOut(found *findings) {
 	likely := b.displaced(slice.Map(loads, load.missed))
 	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
 	found.count(cause, harmIf(likely > 0), Amount{N: most, Bound: true}, "message", "to make room for the new copies, it deletes %s")
+}
+
+// filled is about a stream with discard: new, which deletes nothing for new copies. Once it is full, it refuses them and its own publishers.
+func (b *backlog) filled(found *findings, loads []load) {
+	if b.Next()["discard"] != "new" {
+		return
+	}
+	var arriving, bytes uint64
+	for _, l := range slice.Filter(loads, func(l load) bool { return l.links[0].begins() }) {
+		if l = l.missed(); l.messages > 0 {
+			arriving += l.messages
+			bytes += l.bytes
+		}
+	}
+	if arriving == 0 {
+		return
+	}
+	reaches := func(limit string, total uint64) bool {
+		most := resources.Number(b.Next()[limit])
+		return most > 0 && total >= uint64(most)
+	}
+	cause := delivery{beside: fmt.Sprint(b.Next()["sources"]), step: ofStore}
+	switch {
+	case reaches("max_msgs", b.Messages+arriving) || reaches("max_bytes", b.Bytes+bytes):
+		staysFull := b.retention() == limits // readers make no room
+		hasPublishers := len(b.Actual.Patterns("subjects")) > 0 && len(b.Next().Patterns("subjects")) > 0
+		found.say(cause, harmIf(staysFull && hasPublishers), "the new copies can fill it, and it then refuses messages and stops copying until it has room")
+	case b.allows(refusesPerSubject):
+		found.say(cause, apply.Note, "stops copying at the first message whose subject has reached its max_msgs_per_subject")
+	}
 }
 
 // load is what a route brings in this run.
