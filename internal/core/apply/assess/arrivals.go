@@ -65,12 +65,16 @@ func (l *ledger) readMoves() {
 // ofGaps is about the messages of its origin that a link leaves out or copies again.
 func (b *backlog) ofGaps(found *findings, k link) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
-	if k.mayStartLate() && k.from.Messages > 0 && k.from.Oldest.Before(b.Newest) {
+	if k.mayStartLate() && k.from.Messages > 0 {
 		text := "copies from " + k.from.Label + " only what is newer than its own last message, "
-		if k.startsLate() {
+		hasOtherFeed := len(b.Next().Patterns("subjects")) > 0 || len(b.links) > 1
+		switch hasOlder := k.from.Oldest.Before(b.Newest); {
+		case hasOlder && k.startsLate():
 			say(text + "because it has removed messages itself")
-		} else {
+		case hasOlder:
 			say(text + "if it has removed all its earlier copies from there")
+		case hasOtherFeed && k.startsLate():
+			say(text + "and so none of the stored ones if it gets another message before that source has started")
 		}
 	}
 	if k.resumes() && k.mayLackLastCopy() {
@@ -224,8 +228,7 @@ func (r route) carries() bool {
 func (f fork) isNew() bool {
 	opens := func(k link) bool { return k.is && !k.was }
 	shortensWindow := func(k link) bool {
-		const window = "duplicate_window"
-		return k.to.Alters(window) && resources.Number(k.to.Next()[window]) < resources.Number(k.to.Actual[window])
+		return k.to.Alters(duplicateWindow) && resources.Number(k.to.Next()[duplicateWindow]) < resources.Number(k.to.Actual[duplicateWindow])
 	}
 	return f.anyLink(opens) || f.anyLink(shortensWindow) || f.one.origin.Alters("subjects") || f.changesTransform()
 }

@@ -25,6 +25,8 @@ const (
 	rollups  = "allow_rollup_hdrs"
 	counters = "allow_msg_counter"
 	ttls     = "allow_msg_ttl"
+
+	duplicateWindow = "duplicate_window"
 )
 
 // headerOf has the header that each setting allows. Without the setting, a stream refuses a published message with that header.
@@ -52,7 +54,6 @@ func (b *backlog) allows(setting string) bool { return b.Next()[setting] == true
 func (b *backlog) ofHeaders(found *findings) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
 	sources := slice.Filter(b.links, func(k link) bool { return k.kind == source && k.is })
-	isNew := func(k link) bool { return !k.was && !k.returns || b.leadsToMover }
 	for _, k := range sources {
 		isNews := !k.was || b.leadsToMover
 		if b.allows(rollups) && k.from.mayGetRollups() && (isNews || b.Alters(rollups) || k.from.Alters(rollups)) {
@@ -63,11 +64,11 @@ func (b *backlog) ofHeaders(found *findings) {
 		}
 	}
 	for _, k := range slice.Filter(b.links, link.mayStopAtRollup) {
-		if isNew(k) || b.Alters(rollups) || k.from.Alters(rollups) {
+		if !k.was || b.leadsToMover || b.Alters(rollups) || k.from.Alters(rollups) {
 			say("before nats-server 2.14, it copies no message of " + k.from.Label + " with the header Nats-Rollup, and can stop at the first")
 		}
 	}
-	if resources.Number(b.Next()["duplicate_window"]) > 0 && slices.ContainsFunc(sources, isNew) && b.joinsPublishers(sources) {
+	if b.dropsMoreDuplicates(sources) {
 		say("drops a message whose Nats-Msg-Id it has had from another origin within its duplicate_window")
 	}
 	b.rolledUp(found)
@@ -82,6 +83,18 @@ func (k link) mayRefuseRollup(stream resources.Config) bool {
 	release := cmp.Or(k.to.Release, k.from.Release)
 	isRefusing := release != "" && serverfacts.RefusesCopiedRollups.HoldsOn(release)
 	return isRefusing && k.kind != republish && stream[rollups] != true && k.from.mayGetRollups()
+}
+
+// dropsMoreDuplicates reports whether the change can make ids of different publishers meet in the stream's duplicate window.
+func (b *backlog) dropsMoreDuplicates(sources []link) bool {
+	window := resources.Number(b.Next()[duplicateWindow])
+	if window <= 0 || len(sources) == 0 {
+		return false
+	}
+	isNew := func(k link) bool { return !k.was && !k.returns }
+	isLonger := b.Alters(duplicateWindow) && window > resources.Number(b.Actual[duplicateWindow])
+	isNews := isLonger || b.leadsToMover || b.Alters("subjects") || slices.ContainsFunc(sources, isNew)
+	return isNews && b.joinsPublishers(sources)
 }
 
 // joinsPublishers reports whether the stream gets messages of publishers that have had no stream in common, and so no set of ids either.
@@ -181,7 +194,7 @@ func (b *backlog) findClashes() map[*backlog]bool {
 		return r.is() && r.origin.Messages > 0
 	}
 	routes := slice.Filter(b.origins(), mayBringIDs)
-	if len(slice.Group(routes, route.feed)) < 2 || resources.Number(b.Next()["duplicate_window"]) == 0 {
+	if len(slice.Group(routes, route.feed)) < 2 || resources.Number(b.Next()[duplicateWindow]) == 0 {
 		return nil
 	}
 	idsOf := map[*backlog][]string{} // by feed; it lacks a feed without ids
