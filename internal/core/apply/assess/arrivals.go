@@ -230,13 +230,15 @@ func (f fork) isNew() bool {
 	shortensWindow := func(k link) bool {
 		return k.to.Alters(duplicateWindow) && resources.Number(k.to.Next()[duplicateWindow]) < resources.Number(k.to.Actual[duplicateWindow])
 	}
-	return f.anyLink(opens) || f.anyLink(shortensWindow) || f.one.origin.Alters("subjects") || f.changesTransform()
+	return f.anyLink(opens) || f.anyLink(shortensWindow) || f.one.origin.Alters("subjects") || f.widens()
 }
 
-// changesTransform reports whether a stream on one of the routes gives new messages other subjects.
-func (f fork) changesTransform() bool {
-	changes := func(k link) bool { return k.to.Alters(contract.KeyTransform) }
-	return f.one.origin.Alters(contract.KeyTransform) || f.anyLink(changes)
+// widens reports whether the same links may carry further messages: a transform changes, or an interest stream republishes more.
+func (f fork) widens() bool {
+	carriesMore := func(k link) bool {
+		return k.to.Alters(contract.KeyTransform) || k.kind == republish && k.from.wantsMore()
+	}
+	return f.one.origin.Alters(contract.KeyTransform) || f.anyLink(carriesMore)
 }
 
 // doubled is about the messages that get to the stream by two routes.

@@ -109,9 +109,8 @@ func (l *ledger) republishedAgain() (items []apply.Item) {
 
 // wasComplete reports whether both routes have carried all that they carry after the run.
 func (m overlap) wasComplete() bool {
-	grows := func(k link) bool { return k.kind == republish && k.from.wantsMore() }
-	hasGrown := m.first.wantsMore() || m.second.wantsMore() || m.anyLink(grows)
-	return m.one.was() && m.other.was() && !hasGrown && !m.changesTransform()
+	hasGrown := m.first.wantsMore() || m.second.wantsMore() || m.widens()
+	return m.one.was() && m.other.was() && !hasGrown
 }
 
 // gainsInterest reports whether a stream that had interest retention begins to store, and so to republish, further subjects.
