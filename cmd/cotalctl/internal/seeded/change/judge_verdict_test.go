@@ -252,7 +252,7 @@ func (t judgeTrial) repeated() (found []judgeHarm) {
 			harm.kind = judgeTwice
 			harm.names = append(harm.names, d.stream(), t.changed.profile(d.service))
 			harm.profile = t.changed.profile(d.service)
-		case len(present) == 0:
+		case !slices.ContainsFunc(present, func(p judgeDelivery) bool { return !t.hasVanished(p.stream()) }):
 			harm.kind = judgeHistory
 		default:
 			stream, _ := t.changed.before.named(d.stream())
@@ -271,12 +271,20 @@ func (o *judgeOutcome) gotEarly(d judgeDelivery) bool {
 	return slices.ContainsFunc(o.got[:o.early], func(g judgeDelivery) bool { return g.number == d.number && g.consumer == d.consumer })
 }
 
+// liftsLimit reports whether a stream keeps its routes, and only the control has a limit that can delete one of two copies.
+func (t judgeTrial) liftsLimit(stream string) bool {
+	was, _ := t.control.policy.stream(stream)
+	is, _ := t.changed.policy.stream(stream)
+	lifts := func(limit string) bool { return was.Settings[limit] != "" && is.Settings[limit] == "" }
+	return slices.Equal(was.origins(), is.origins()) && slices.ContainsFunc([]string{"max_bytes", "max_msgs", "max_msgs_per_subject"}, lifts)
+}
+
 func (t judgeTrial) doubled() (found []judgeHarm) {
 	for _, stored := range []judgeStored{t.changed.kept, t.changed.withFresh} {
 		for _, stream := range sorted.Keys(stored) {
 			for _, m := range stored[stream] {
 				known := slices.ContainsFunc(found, func(h judgeHarm) bool { return h.what == m.in(stream) })
-				hasControl := !slices.Contains(t.control.refused, m.number)
+				hasControl := !slices.Contains(t.control.refused, m.number) && !t.liftsLimit(stream)
 				if !known && hasControl && stored.times(stream, m.number) > max(1, t.control.copies(stream, m.number)) {
 					harm := judgeHarm{kind: judgeDoubled, what: m.in(stream), names: []string{stream}}
 					harm.needsConsent = m.number < t.changed.fresh
