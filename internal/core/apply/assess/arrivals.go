@@ -233,10 +233,12 @@ func (f fork) isNew() bool {
 	return f.anyLink(opens) || f.anyLink(shortensWindow) || f.one.origin.Alters("subjects") || f.widens()
 }
 
-// widens reports whether the same links may carry further messages: a transform changes, or an interest stream republishes more.
+// widens reports whether the same links may carry further messages. A transform may change, and a republish may get more to send or
+// further subjects to send to.
 func (f fork) widens() bool {
 	carriesMore := func(k link) bool {
-		return k.to.Alters(contract.KeyTransform) || k.kind == republish && k.from.wantsMore()
+		republishesMore := k.kind == republish && (k.from.wantsMore() || k.to.Alters("subjects"))
+		return republishesMore || k.to.Alters(contract.KeyTransform)
 	}
 	return f.one.origin.Alters(contract.KeyTransform) || f.anyLink(carriesMore)
 }

@@ -50,16 +50,16 @@ func (k link) refusedHeaders() (headers []string, hasGrown bool) {
 
 func (b *backlog) allows(setting string) bool { return b.Next()[setting] == true }
 
-// ofHeaders is about the sources that the stream gets, and those whose headers it begins to act on.
+// ofHeaders is about the routes that the stream gets, and those whose headers it begins to act on.
 func (b *backlog) ofHeaders(found *findings) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
 	sources := slice.Filter(b.links, func(k link) bool { return k.kind == source && k.is })
-	for _, k := range sources {
+	for _, k := range slice.Filter(b.links, func(k link) bool { return k.kind != mirror && k.is }) {
 		isNews := !k.was || b.leadsToMover
 		if b.allows(rollups) && k.from.mayGetRollups() && (isNews || b.Alters(rollups) || k.from.Alters(rollups)) {
 			say("a message of " + k.from.Label + " with the header Nats-Rollup deletes messages here too")
 		}
-		if b.allows(counters) && !k.from.allows(counters) && isNews {
+		if k.kind == source && b.allows(counters) && !k.from.allows(counters) && isNews {
 			say("stops copying from " + k.from.Label + " at the first message that is no increment")
 		}
 	}

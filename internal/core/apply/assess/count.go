@@ -168,7 +168,7 @@ func (s contents) unread(c *jsplan.ConsumerInfo, others []subject.Pattern) Amoun
 	waiting := c.Waiting(s.Store.Store)
 	filters := c.Config.Filters()
 	if waiting == 0 || !subject.AnyOverlap(filters, others) {
-		return Amount{N: waiting, Bound: waiting > c.Pending+c.Unacked}
+		return Amount{N: waiting, Bound: waiting > c.Pending+c.Unacked || s.mayOvercount()}
 	}
 	n := s.stored(filters, others)
 	if n.N == 0 || !n.Bound && s.stored(filters, nil).N <= waiting {
@@ -181,11 +181,14 @@ func (s contents) unread(c *jsplan.ConsumerInfo, others []subject.Pattern) Amoun
 	return Amount{N: min(waiting, s.count(portion{filters, others, after, unbounded}).N), Bound: true}
 }
 
+// mayOvercount reports whether a rollup may have deleted messages. A server can go on counting those as waiting for a consumer.
+func (s contents) mayOvercount() bool { return s.Actual[rollups] == true && s.Messages < s.Last }
+
 // processed counts the stored messages of a portion that a consumer may have processed.
 func (s contents) processed(c *jsplan.ConsumerInfo, p portion) Amount {
 	own := s.stored(c.Config.Filters(), nil).N
 	waiting := c.Pending + c.Unacked
-	if s.Actual[rollups] == true && s.Messages < s.Last { // a server can go on counting a message that a rollup has deleted
+	if s.mayOvercount() {
 		waiting = 0
 	}
 	done := own - min(own, waiting)
