@@ -79,7 +79,7 @@ func (c Change) harms(asked *inquiry) (items []apply.Item) {
 		items = append(items, c.vanished()...)
 	}
 	if c.Edited && c.Moment != Done {
-		items = slices.Concat(items, c.uncounted(), c.uncountedReplays(), c.displaced(), c.ofSessions())
+		items = slices.Concat(items, c.uncounted(), c.uncountedReplays(), c.displaced(), c.vanishedForGood(), c.ofSessions())
 	}
 	return items
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/base/slice"
 	"github.com/cotalctl/cotalctl/internal/base/sorted"
@@ -11,7 +12,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/core/apply"
 	"github.com/cotalctl/cotalctl/internal/core/audit/travel"
 	"github.com/cotalctl/cotalctl/internal/core/contract"
+	"github.com/cotalctl/cotalctl/internal/core/contract/resources"
 	"github.com/cotalctl/cotalctl/internal/core/provision/jsplan"
+	"github.com/cotalctl/cotalctl/internal/nats/subject"
 )
 
 // Loss is what is known of a store that an earlier run has made, and that has lost its messages.
@@ -79,6 +82,50 @@ func (c Change) vanished() (items []apply.Item) {
 		items = append(items, apply.Item{Mark: apply.Look, Kind: c.Next.kind(), Name: c.Next.Name, Effect: apply.Note, Text: hint})
 	}
 	return items
+}
+
+// vanishedForGood is about the streams that have vanished, and that leave the policy. No step of the run shows them.
+func (c Change) vanishedForGood() (items []apply.Item) {
+	if !c.Next.Policy {
+		return nil
+	}
+	existing := slice.Group(c.Stores, func(s *Store) travel.Place { return s.Place })
+	places := c.Old.Places()
+	for _, st := range c.Old.Shape.Streams {
+		at := places[st.ID]
+		isMissing := existing[at] == nil && slices.Contains(c.Listed, at.Account)
+		if !isMissing || c.Old.Resources[st.ID].Unmanaged || c.Next.streamAt(at) != nil {
+			continue
+		}
+		item := apply.Item{Mark: apply.Look, Effect: apply.Note, Text: "has vanished, and will not be created again"}
+		item.Kind, item.Name = apply.StoreName(at.Stream)
+		if writers := c.Next.unstoredPublishers(at.Account, st.Config.Patterns("subjects")); writers != nil {
+			item.Text += "; a JetStream publish to its subjects fails for " + textfmt.Some(writers, mostNames)
+			item.Stops = strings.Join(writers, ",")
+		}
+		items = append(items, item)
+	}
+	return items
+}
+
+// unstoredPublishers returns the profiles that may publish to a part of some subjects that no declared stream stores.
+func (v *Version) unstoredPublishers(account string, subjects []subject.Pattern) (profiles []string) {
+	var stored []subject.Pattern
+	for _, st := range v.Shape.Streams {
+		if v.account(st.Account) == account {
+			stored = append(stored, st.Config.Patterns("subjects")...)
+		}
+	}
+	for _, row := range v.sites() {
+		if row.Op.Kind != contract.OpPublish || row.Deny || v.AdminRow(row.profile.Name) != nil {
+			continue
+		}
+		at, sent := row.ends(nil)
+		if at.Account == account && resources.Uncovered(subject.Common(sent, subjects...), stored) != "" {
+			profiles = sorted.Set(profiles, []string{at.profile})
+		}
+	}
+	return profiles
 }
 
 // readers returns the profiles that have a row to read a store.
