@@ -230,17 +230,24 @@ func (f fork) isNew() bool {
 	shortensWindow := func(k link) bool {
 		return k.to.Alters(duplicateWindow) && resources.Number(k.to.Next()[duplicateWindow]) < resources.Number(k.to.Actual[duplicateWindow])
 	}
-	return f.anyLink(opens) || f.anyLink(shortensWindow) || f.one.origin.Alters("subjects") || f.widens()
+	return f.anyLink(opens) || f.anyLink(shortensWindow) || f.widens()
 }
 
-// widens reports whether the same links may carry further messages. A transform may change, and a republish may get more to send or
-// further subjects to send to.
-func (f fork) widens() bool {
-	carriesMore := func(k link) bool {
-		republishesMore := k.kind == republish && (k.from.wantsMore() || k.to.Alters("subjects"))
-		return republishesMore || k.to.Alters(contract.KeyTransform)
-	}
-	return f.one.origin.Alters(contract.KeyTransform) || f.anyLink(carriesMore)
+// widens reports whether the links that the routes already have may carry further messages.
+func (f fork) widens() bool { return f.one.origin.getsMore() || f.anyLink(link.carriesMore) }
+
+// getsMore reports whether the stream may get messages that it did not get before, or get them under other subjects.
+func (b *backlog) getsMore() bool {
+	return slices.ContainsFunc(b.origins(), func(r route) bool {
+		capturesMore := r.origin.Alters("subjects") || r.origin.Alters(contract.KeyTransform)
+		return r.is() && (!r.was() || capturesMore || slices.ContainsFunc(r.links, link.carriesMore))
+	})
+}
+
+// carriesMore reports whether the receiving stream changes its transform, or a republish gets more to send or further subjects to send to.
+func (k link) carriesMore() bool {
+	republishesMore := k.kind == republish && (k.from.wantsMore() || k.to.Alters("subjects"))
+	return republishesMore || k.to.Alters(contract.KeyTransform)
 }
 
 // doubled is about the messages that get to the stream by two routes.
