@@ -31,6 +31,7 @@ func (b *backlog) ofArrivals() []apply.Item {
 	}
 	b.ofHeaders(&found)
 	b.dropped(&found)
+	b.unkept(&found)
 	b.unqueued(&found)
 	items := slice.Map(found, func(f finding) apply.Item { return f.item(apply.StoreName(b.Label)) })
 	for _, k := range slice.Filter(b.links, func(k link) bool { return k.is && !k.was && k.kind != republish }) {
@@ -111,6 +112,24 @@ func (b *backlog) dropped(found *findings) {
 			text = "gets copies from " + r.links[0].to.Label + ", which " + text
 		}
 		found.say(delivery{step: ofStore}, apply.Note, text)
+	}
+}
+
+// unkept is about a source in the place of republishing. A stream republishes a message that is too large for its max_bytes, but it
+// deletes that message before a source can copy it.
+func (b *backlog) unkept(found *findings) {
+	byOrigin := slice.Group(b.origins(), func(r route) string { return r.origin.Label })
+	for _, routes := range sorted.Values(byOrigin) {
+		origin := routes[0].origin
+		limit := resources.Number(origin.Next()["max_bytes"])
+		if origin == b || limit <= 0 || limit >= smallStream || origin.Next()["discard"] == "new" {
+			continue
+		}
+		republished := slice.Filter(routes, func(r route) bool { return r.links[0].kind == republish })
+		endsRepublishing := slices.ContainsFunc(republished, route.was) && !slices.ContainsFunc(republished, route.is)
+		if endsRepublishing && slices.ContainsFunc(routes, route.is) {
+			found.say(delivery{step: ofStore}, apply.Note, "the messages that "+origin.Label+" does not keep no longer reach it")
+		}
 	}
 }
 
