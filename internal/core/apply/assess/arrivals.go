@@ -85,14 +85,22 @@ func (b *backlog) ofGaps(found *findings, k link) {
 		say("can miss messages of " + k.from.Label + " at the next restart, because it has no durable consumer there yet; pause the publishers then")
 	}
 	isNews := !k.was || b.leadsToMover || b.Alters(messageSize) || k.from.Alters(messageSize)
-	text := "stops copying from " + k.from.Label + " at the first message that is above its " + messageSize
+	text := k.refusal("that is above its " + messageSize)
 	switch {
-	case !k.is || k.kind != source || !isNews:
+	case !k.is || !isNews:
 	case k.lowers(messageSize):
 		say(text)
 	case k.lacksRoomForHeader(k.from.largestAccepted()):
 		say(text + " with the header that a source adds")
 	}
+}
+
+// refusal words what a link does with a message that the receiving stream refuses.
+func (k link) refusal(which string) string {
+	if k.kind == republish {
+		return "drops each message from " + k.from.Label + " " + which
+	}
+	return "stops copying from " + k.from.Label + " at the first message " + which
 }
 
 // dropped is about a route by republishing, which sends each message once and with the publisher's headers.

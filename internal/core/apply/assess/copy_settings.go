@@ -53,14 +53,14 @@ func (b *backlog) allows(setting string) bool { return b.Next()[setting] == true
 // ofHeaders is about the routes that the stream gets, and those whose headers it begins to act on.
 func (b *backlog) ofHeaders(found *findings) {
 	say := func(text string) { found.say(delivery{step: ofStore}, apply.Note, text) }
-	sources := slice.Filter(b.links, func(k link) bool { return k.kind == source && k.is })
-	for _, k := range slice.Filter(b.links, func(k link) bool { return k.kind != mirror && k.is }) {
+	feeds := slice.Filter(b.links, func(k link) bool { return k.kind != mirror && k.is })
+	for _, k := range feeds {
 		isNews := !k.was || b.leadsToMover
 		if b.allows(rollups) && k.from.mayGetRollups() && (isNews || b.Alters(rollups) || k.from.Alters(rollups)) {
 			say("a message of " + k.from.Label + " with the header Nats-Rollup deletes messages here too")
 		}
-		if k.kind == source && b.allows(counters) && !k.from.allows(counters) && isNews {
-			say("stops copying from " + k.from.Label + " at the first message that is no increment")
+		if b.allows(counters) && !k.from.allows(counters) && isNews {
+			say(k.refusal("that is no increment"))
 		}
 	}
 	for _, k := range slice.Filter(b.links, link.mayStopAtRollup) {
@@ -68,7 +68,7 @@ func (b *backlog) ofHeaders(found *findings) {
 			say("before nats-server 2.14, it copies no message of " + k.from.Label + " with the header Nats-Rollup, and can stop at the first")
 		}
 	}
-	if b.dropsMoreDuplicates(sources) {
+	if b.dropsMoreDuplicates(feeds) {
 		say("drops a message whose Nats-Msg-Id it has had from another origin within its duplicate_window")
 	}
 	b.rolledUp(found)
@@ -86,21 +86,26 @@ func (k link) mayRefuseRollup(stream resources.Config) bool {
 }
 
 // dropsMoreDuplicates reports whether the change can make ids of different publishers meet in the stream's duplicate window.
-func (b *backlog) dropsMoreDuplicates(sources []link) bool {
+func (b *backlog) dropsMoreDuplicates(feeds []link) bool {
 	window := resources.Number(b.Next()[duplicateWindow])
-	if window <= 0 || len(sources) == 0 {
+	if window <= 0 || len(feeds) == 0 {
 		return false
 	}
 	isNew := func(k link) bool { return !k.was && !k.returns }
 	isLonger := b.Alters(duplicateWindow) && window > resources.Number(b.Actual[duplicateWindow])
-	isNews := isLonger || b.leadsToMover || b.Alters("subjects") || slices.ContainsFunc(sources, isNew)
-	return isNews && b.joinsPublishers(sources)
+	isNews := isLonger || b.leadsToMover || b.Alters("subjects") || slices.ContainsFunc(feeds, isNew)
+	return isNews && b.joinsPublishers(feeds)
 }
 
 // joinsPublishers reports whether the stream gets messages of publishers that have had no stream in common, and so no set of ids either.
-func (b *backlog) joinsPublishers(sources []link) bool {
-	own := b.Next().Patterns("subjects")
-	return len(sources) > 1 || resources.Uncovered(own, sources[0].from.mayHold()) != ""
+func (b *backlog) joinsPublishers(feeds []link) bool {
+	if len(feeds) > 1 {
+		return true
+	}
+	if feeds[0].kind == source {
+		return resources.Uncovered(b.Next().Patterns("subjects"), feeds[0].from.mayHold()) != ""
+	}
+	return b.stored(b.entering(), feeds[0].mayBring()).N > 0 // its subjects may only be wider than the republished ones
 }
 
 // mayGetRollups reports whether a publisher can send a rollup into the stream or into one that it copies, before the run or after it.
