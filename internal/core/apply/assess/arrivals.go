@@ -87,15 +87,27 @@ func (b *backlog) ofGaps(found *findings, k link) {
 	isNews := !k.was || b.leadsToMover || b.Alters(messageSize) || k.from.Alters(messageSize)
 	text := k.refusal("that is above its " + messageSize)
 	switch {
-	case !k.is || !isNews:
+	case !k.is || !isNews || k.sendsOnlyHeaders():
 	case k.lowers(messageSize):
 		say(text)
 	case k.lacksRoomForHeader(k.from.largestAccepted()):
-		say(text + " with the header that a source adds")
+		added := " with the header that a source adds"
+		if k.kind == republish {
+			added = " with the headers that republishing adds"
+		}
+		say(text + added)
 	}
 }
 
-// refusal words what a link does with a message that the receiving stream refuses.
+func (k link) sendsOnlyHeaders() bool {
+	if k.kind != republish {
+		return false
+	}
+	r := routesOf(k.from.Next()).RePublish
+	return r != nil && r.HeadersOnly
+}
+
+// refusal returns the plan's text for the messages that the receiving stream refuses. which describes them, as a clause.
 func (k link) refusal(which string) string {
 	if k.kind == republish {
 		return "drops each message from " + k.from.Label + " " + which
@@ -148,14 +160,19 @@ func (k link) lowers(limit string) bool {
 	return lowers(resources.Change{Old: k.from.Next()[limit], New: k.to.Next()[limit]})
 }
 
-// lacksRoomForHeader reports whether a message of some size can exceed max_msg_size once a source has added its header.
+// lacksRoomForHeader reports whether a message of some size can exceed max_msg_size once a source or republish has added its headers.
 func (k link) lacksRoomForHeader(size uint64) bool {
 	limit := k.to.largestAccepted()
-	return k.kind == source && limit > 0 && size+k.headerWithoutSubject()+k.from.longestSubject() > limit
+	return k.kind != mirror && limit > 0 && size+k.headerWithoutSubject()+k.from.longestSubject() > limit
 }
 
-// headerWithoutSubject returns the most bytes that a source adds to a message, apart from a copy of its subject.
-func (k link) headerWithoutSubject() uint64 { return 80 + uint64(len(k.from.Stream)) }
+// headerWithoutSubject returns the most bytes that the link adds to a message, apart from a copy of its subject.
+func (k link) headerWithoutSubject() uint64 {
+	if k.kind == republish {
+		return 180 + uint64(len(k.from.Stream))
+	}
+	return 80 + uint64(len(k.from.Stream))
+}
 
 // longestSubject returns the length of the longest stored subject, or an ample one if they are not known.
 func (b *backlog) longestSubject() (length uint64) {
