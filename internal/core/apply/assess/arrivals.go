@@ -84,7 +84,8 @@ func (b *backlog) ofGaps(found *findings, k link) {
 	if k.kind != republish && k.was && k.is && k.from.Alters("retention") && k.from.retention() == interest {
 		say("can miss messages of " + k.from.Label + " at the next restart, because it has no durable consumer there yet; pause the publishers then")
 	}
-	isNews := !k.was || b.leadsToMover || b.Alters(messageSize) || k.from.Alters(messageSize)
+	mayGetLarger := k.from.Alters(messageSize) || k.kind == republish && k.from.Alters(contract.KeyRepublish)
+	isNews := !k.was || b.leadsToMover || b.Alters(messageSize) || mayGetLarger
 	text := k.refusal("that is above its " + messageSize)
 	switch {
 	case !k.is || !isNews || k.sendsOnlyHeaders():
