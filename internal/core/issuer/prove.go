@@ -51,6 +51,9 @@ func (e Expected) Await(ctx context.Context, list Lister, limit time.Duration) (
 		if err != nil && len(r.Of(Lags)) == 0 {
 			return !errors.Is(err, ErrNoLogin), err
 		}
+		if e.Unlock != nil {
+			e.Unlock()
+		}
 		starting := r.Takers == 0 || r.Mute()
 		if len(r.Of(Lags)) > 0 || lagged && e.Plane && starting {
 			lagged = true

@@ -20,9 +20,7 @@ func verifyIssuers(s *Space, replaced *contract.Contract) error {
 	if err != nil || want.Callout == "" { // want.Callout is the public key of the callout's account
 		return err
 	}
-	if s.ReleaseLock != nil {
-		s.ReleaseLock()
-	}
+	want.Unlock = s.ReleaseLock
 	limit := s.Request.Timeout
 	if s.Request.PlanOnly {
 		limit = 0
