@@ -228,7 +228,7 @@ func TestConfigurationBehindABalancer(t *testing.T) {
 	}
 	key := func() string { return string(natstest.Must(os.ReadFile(file("creds/web.alice.nk")))(t)) }
 
-	apply(3, balancer, "applied on 0 of")
+	apply(3, balancer, "applied on 0 of 3")
 	s.OK(errors.Join(servers[0].Reload(), servers[1].Reload()))
 	apply(3, balancer, "not on n3")
 	s.OK(servers[2].Reload())

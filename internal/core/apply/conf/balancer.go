@@ -57,6 +57,20 @@ func (r *rollout) behindBalancer(first server) []server {
 	return sorted.Values(found)
 }
 
+// greetsAsAnother reports whether the address of a server that has refused the login leads to other servers too. It only reads greetings,
+// because each refused login adds a line to a server's log.
+func (r *rollout) greetsAsAnother(first server) bool {
+	if first.id == "" {
+		return false
+	}
+	for range greeting.BalancerTries {
+		if id := r.readName(server{url: first.url}).id; id != first.id {
+			return id != ""
+		}
+	}
+	return false
+}
+
 // unnamedBehind stands for a server behind a load balancer that was not identified, and so is not known to have the digest.
 func unnamedBehind(url string, err error) server {
 	return server{url: url, name: "a server behind " + url, shared: true, err: err}

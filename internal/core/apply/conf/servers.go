@@ -200,7 +200,8 @@ func (r *rollout) survey() {
 		found = append(found, silent...)
 		r.unreachable = nil
 	default:
-		if r.conf.Root.Get("cluster") != nil && (found[0].admits || len(silent) > 0 || r.behind > 1) {
+		mayHideOthers := func() bool { return found[0].admits || len(silent) > 0 || r.behind > 1 || r.greetsAsAnother(found[0]) }
+		if r.conf.Root.Get("cluster") != nil && mayHideOthers() {
 			found = r.atLeastAsMany(r.behindBalancer(found[0]))
 		}
 	}
