@@ -24,10 +24,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// TestShortMonth is TestMonth for four agents, on the real clock. A day lasts as long as a credential: two seconds.
+// TestShortMonth is TestMonth for four agents, on the real clock. A day lasts as long as a credential.
 func TestShortMonth(t *testing.T) {
 	t.Parallel()
-	const ttl = 2 * time.Second
+	const ttl = 10 * time.Second // a renewal has a quarter of it, and takes two seconds on a busy machine
 	m := &month{machine: newMachine(t, natstest.Must(binaries.Cotalctl())(t)), days: 4, shifts: 2, agents: 4, teams: 2, posts: 1600,
 		padding: 1000, restarts: map[int]syscall.Signal{2: syscall.SIGKILL}, flags: []string{"--ttl", ttl.String()},
 		away: func(agent, day int) bool { return agent < 2 && (day == 2 || day == 3) },
