@@ -2,7 +2,6 @@ package rig
 
 import (
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -22,12 +21,10 @@ var Programs = map[string]func(){
 // Main runs the tests of a package, with the [Programs] on PATH.
 func Main(m *testing.M) { testscript.Main(isolated{m}, Programs) }
 
-// isolated keeps the environment away from the test process: the user's own settings, and the Makefile's GOGC. That would raise its peak
-// memory, which the kernel also counts for its children, and TestDoctorRepliesThatNeverEnd limits theirs.
+// isolated keeps the user's own settings away from the test process.
 type isolated struct{ *testing.M }
 
 func (m isolated) Run() int {
-	debug.SetGCPercent(100)
 	for _, setting := range os.Environ() {
 		name, _, _ := strings.Cut(setting, "=")
 		if family, _, _ := strings.Cut(name, "_"); slices.Contains([]string{"COTALCTL", "NATS", "AEP"}, family) {
