@@ -57,12 +57,13 @@ func (r *rollout) behindBalancer(first server) []server {
 	return sorted.Values(found)
 }
 
-// greetsAsAnother reports whether the address of a server that has refused the login leads to other servers too. It only reads greetings,
-// because each refused login adds a line to a server's log.
+// greetsAsAnother reports whether the address of a server that has refused the login leads to other servers too. It reads only their INFO,
+// because a server logs each refused login. It searches once in a run, because a server with TLS also logs each missing handshake.
 func (r *rollout) greetsAsAnother(first server) bool {
-	if first.id == "" {
+	if first.id == "" || r.behind > 0 {
 		return false
 	}
+	r.behind = 1
 	for range greeting.BalancerTries {
 		if id := r.readName(server{url: first.url}).id; id != first.id {
 			return id != ""
