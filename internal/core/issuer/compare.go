@@ -25,8 +25,8 @@ type Expected struct {
 	Earlier func() []Version // the versions that can still be read; may be nil
 	Now     time.Time
 	Reach   string // flags for the commands in hints
-	// Unlock lets a plane leave to start on a new contract, and may be nil. [Expected.Await] calls it once it has listed the instances,
-	// because a plane that has left before cannot be told from one that is down.
+	// Unlock releases the directory's lock, for which a plane waits before it restarts on a new contract. It may be nil. [Expected.Await]
+	// calls it after it has listed the instances, because a plane that is restarting looks like one that is down.
 	Unlock func()
 	// changing means that the run brings a contract into force. It does not deploy the rules of the logins file, so those are only advice.
 	changing bool
